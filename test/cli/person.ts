@@ -108,10 +108,11 @@ export class Device {
     return { child, ended };
   }
 
-  /** @throws what the CLI wrote, unless it ended with 0 */
+  /** @throws what the CLI wrote, unless it ended with 0, or is a `status` that reports a key at risk */
   async json<T>(args: readonly string[], secrets?: Secrets): Promise<T> {
     const { code, out, err } = await this.run([...args, '--json'], secrets);
-    if (code !== 0) throw new Error(`${args.join(' ')}: ${code}: ${err}`);
+    if (code !== 0 && !(args[0] === 'status' && code === 10))
+      throw new Error(`${args.join(' ')}: ${code}: ${err}`);
     return JSON.parse(out) as T;
   }
 }

@@ -2,11 +2,11 @@
  * Tests that the CLI prompts for secrets at the terminal and does not echo them. Uses a real pseudo-terminal,
  * through script(1).
  */
-import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { type Answers, type Shown, showAtTerminal } from './at-terminal.ts';
 import { MAIN } from './holdfast.ts';
 import { Device } from './person.ts';
 
@@ -33,34 +33,6 @@ function programAtTerminal(program: string, answers: Answers): Promise<Shown> {
   );
   writeFileSync(file, `${imports.join('\n')}\n${program}`);
   return showAtTerminal(`${process.execPath} ${file}`, answers);
-}
-
-type Answers = readonly (readonly [prompt: string, typed: string])[];
-interface Shown {
-  readonly code: number;
-  readonly shown: string;
-}
-
-function showAtTerminal(line: string, answers: Answers): Promise<Shown> {
-  const child = spawn('script', ['--quiet', '--return', '--command', line, '/dev/null'], {
-    stdio: ['pipe', 'pipe', 'inherit'],
-  });
-  let shown = '';
-  let seen = 0;
-  let next = 0;
-  child.stdout.on('data', (chunk: Buffer) => {
-    shown += chunk.toString();
-    const [prompt = '', typed = ''] = answers[next] ?? [];
-    const at = next < answers.length ? shown.indexOf(prompt, seen) : -1;
-    if (at < 0) return;
-    seen = at + prompt.length;
-    next += 1;
-    child.stdin.write(typed);
-  });
-  return new Promise((resolve, reject) => {
-    child.on('error', reject);
-    child.on('close', (code) => resolve({ code: code ?? 1, shown }));
-  });
 }
 
 it('the terminal does not show a secret while it is typed', async () => {

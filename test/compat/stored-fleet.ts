@@ -8,6 +8,8 @@ import { once } from 'node:events';
 import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
+import { openTarget } from '../../src/backup/storage/open-target.ts';
+import { listVersions } from '../../src/backup/storage/versions.ts';
 import { inheritedEnvironment, MAIN, memberOf, requireLayout } from '../../src/operator/local/layout.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
 import type { Ran } from '../cli/holdfast.ts';
@@ -239,7 +241,10 @@ export class StoredFleet {
   /** Restores a backup of the fixture's files, and compares them. */
   async restores(line: string, secret: string): Promise<void> {
     rmSync(this.path('back'), { recursive: true, force: true });
-    await this.succeeds(`restore ${line} --to back`, [secret]);
+    const newest = (await listVersions(openTarget(this.path(line.split(' ')[0] ?? ''))))[0];
+    // Release 0.1 wrote no records, and neither do the devices that it set up.
+    const naming = (await newest?.at.stat('record')) ? '' : ` --version ${newest?.name}`;
+    await this.succeeds(`restore ${line}${naming} --to back`, [secret]);
     for (const name of ['a', 'sub/b', 'link'])
       expect(this.read(`back/${name}`)).toBe(this.read(`files/${name}`));
   }

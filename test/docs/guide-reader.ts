@@ -53,8 +53,9 @@ function typeAtTerminal(steps: readonly Step[], folder: string): Promise<string[
     screen += text;
     const passcode = steps[screen.split(NEXT).length - 1]?.fails ? WRONG : RIGHT;
     if (/(?:[Pp]asscode|Again): $/.test(screen)) child.stdin.write(`${passcode}\r`);
+    else if (screen.endsWith('Go on? [y/N] ')) child.stdin.write('y\r');
     else if (screen.endsWith('Recovery code: '))
-      child.stdin.write(`${/(?:[0-9A-Z]{5}-){5}[0-9A-Z]{5}/.exec(screen)?.[0]}\r`);
+      child.stdin.write(`${screen.match(/(?:[0-9A-Z]{5}-){5}[0-9A-Z]{5}/g)?.at(-1)}\r`);
   });
   return new Promise((resolve, reject) => {
     child.on('error', reject).on('close', () => resolve(screen.split(NEXT)));

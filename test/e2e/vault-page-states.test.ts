@@ -129,7 +129,7 @@ it('after a reset, each page shows the new key, and the printed key opens the ol
   await page.getByText(texts.restore.otherKey.earlier).waitFor();
   const mistyped = `${printed.startsWith('0') ? '1' : '0'}${printed.slice(1)}`;
   await type(page, mistyped);
-  await page.getByText(texts.restore.wrongKey).waitFor();
+  await page.getByText(texts.restore.wrongKey.mistyped(1)).waitFor();
   expect(await page.locator('form input').inputValue()).toBe(mistyped);
   expect(await focusedTag(page)).toBe('INPUT');
   await type(page, printed);
@@ -219,7 +219,10 @@ it('a key that release 0.8 saved during a rotation still finishes it, although t
   await heading(other, texts.lost.done);
   await other.goto(`${url}/#change/print`);
   await type(other, NEW_PIN);
-  const key = Buffer.from(String(await other.locator('.key-digits').textContent()).replace(/\s/g, ''), 'hex');
+  const key = Buffer.from(
+    String(await other.locator('.key-digits').first().textContent()).replace(/\s/g, ''),
+    'hex',
+  );
   await guessWrongly(await fleet.device('dan'), 10);
 
   const encrypter = new Encrypter();
@@ -263,6 +266,87 @@ it("the history lists a stranger's wrong guesses in time order, and the passcode
   const lines = await history(page);
   expect(lines.slice(0, 3).join()).toMatch(/opened the vault.*code was added.*wrong passcode 2 times/s);
   for (const line of lines) expect(line).toMatch(DATE);
+});
+
+it('a sheet that is printed after a rotation has the date, and restores the first backup when the account is deleted', async () => {
+  await protectedKey('hal');
+  const page = await newDevice('hal');
+  const first = await backUp(page, PIN);
+  await press(page, texts.lost.title);
+  await press(page, texts.lost.ready);
+  await type(page, PIN);
+  await chooseMethods(page, NEW_PIN);
+  await page.getByText(texts.lost.oldSheet).waitFor();
+  await press(page, texts.lost.print);
+  await type(page, NEW_PIN);
+  await page.getByText(texts.printedKey.date(Date.now())).waitFor();
+  expect(await faultsOf(page)).toEqual([]);
+  const [current = '', earlier = ''] = await page.locator('.key-digits').allInnerTexts();
+  const [, name = ''] = (await page.locator('main').innerText()).match(/age1pq1\w+/g) ?? [];
+  await page.goto(`${url}/#change/delete`);
+  await type(page, NEW_PIN, texts.change.delete.action);
+  await heading(page, texts.deleted.title);
+
+  const next = await newDevice('hal');
+  await next.goto(`${url}/#restore`);
+  await chooseBackup(next, first);
+  await type(next, current);
+  await next.getByText(texts.restore.wrongKey.other(name)).waitFor();
+  await type(next, earlier);
+  await heading(next, texts.restore.ready);
+  expect((await download(next)).buffer.includes(readFileSync(join(PROJECT, 'package.json')))).toBe(true);
+});
+
+/** Has the effect of waiting until the next reminder. The nodes would refuse a page whose clock is days ahead. */
+async function makeReminderDue(page: Page): Promise<void> {
+  await page.goto(`${url}/icon.svg`);
+  await page.evaluate(async () => {
+    const result = <T>(request: IDBRequest<T>) =>
+      new Promise<T>((resolve) => request.addEventListener('success', () => resolve(request.result)));
+    for (const { name = '' } of await indexedDB.databases()) {
+      const database = await result(indexedDB.open(name));
+      for (const storeName of database.objectStoreNames) {
+        const store = database.transaction(storeName, 'readwrite').objectStore(storeName);
+        for (const key of await result(store.getAllKeys())) {
+          if (!String(key).includes('holdfast.notes.')) continue;
+          const notes = JSON.parse(await result(store.get(key)));
+          await result(
+            store.put(JSON.stringify({ ...notes, reminder: { ...notes.reminder, dueMs: 0 } }), key),
+          );
+        }
+      }
+      database.close();
+    }
+  });
+  await page.goto(`${url}/#overview`);
+}
+
+it('a reminder asks for the passcode once, and after a wrong answer the recovery code sets a new one', async () => {
+  await protectedKey('ida');
+  const page = await newDevice('ida');
+  await page.goto(`${url}/#change/code`);
+  await type(page, PIN);
+  const code = await writeDown(page);
+  await heading(page, texts.saved);
+  await makeReminderDue(page);
+  await press(page, texts.reminder.check);
+  await heading(page, texts.reminder.title);
+  expect(await faultsOf(page)).toEqual([]);
+  await type(page, PIN);
+  await heading(page, texts.reminder.right);
+
+  await makeReminderDue(page);
+  await press(page, texts.reminder.check);
+  await type(page, NEW_PIN);
+  await heading(page, texts.reminder.wrong);
+  await press(page, texts.later);
+  await heading(page, texts.overview.title);
+  expect(await page.getByRole('button', { name: texts.reminder.check }).count()).toBe(0);
+  await press(page, texts.overview.choose);
+  await page.getByLabel(texts.open.label.recoveryCode).waitFor();
+  await type(page, code);
+  await choosePasscode(page, NEW_PIN);
+  await heading(page, texts.saved);
 });
 
 it('a change more than five minutes after the unlock asks for the passcode again, and cancelling changes nothing', async () => {

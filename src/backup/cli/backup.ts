@@ -8,7 +8,7 @@ import { backUpWithKey64, recipientOfKey64 } from '../device/account/key64.ts';
 import { describeAnomaly, refuseAnomaly } from '../device/backups/anomaly-messages.ts';
 import { backUp, recipientInFleet } from '../device/backups/backup.ts';
 import type { BackupOptions } from '../device/backups/preflight.ts';
-import { failWithRisks, warnOfRisks } from '../device/backups/risks.ts';
+import { failWithRisks } from '../device/backups/risks.ts';
 import { type BackupResult, dryRunBackup } from '../device/backups/run-backup.ts';
 import { describeGaps, formatBytes } from '../device/format.ts';
 import { plainPath } from '../files/plain-path.ts';
@@ -24,6 +24,8 @@ import {
   secretOption,
   warnOfProblems,
 } from './options.ts';
+import { makeFirstCode, remindOwner } from './reminders.ts';
+import { endWithRisks } from './risks.ts';
 import { inAccount } from './unlock.ts';
 
 interface Options extends CommonOptions, PackingOptions, PolicyOptions {
@@ -84,7 +86,10 @@ export function backup(): Command {
       ? await backUpWithKey64(home, folder, to, progress(), backupOptionsOf(options))
       : await inAccount(
           options,
-          (session) => backUp(session, folder, to, askNew, progress(), backupOptionsOf(options)),
+          (session) =>
+            backUp(session, folder, to, askNew, progress(), backupOptionsOf(options), () =>
+              makeFirstCode(session, { ...options, passcodeFd }),
+            ),
           { policy: policyOf(options) },
         );
     warnOfProblems('left out', done.leftOut);
@@ -92,6 +97,7 @@ export function backup(): Command {
     printResult(folder, to, done, options);
     if (done.leftOut.length + done.changed.length > 0) process.exitCode = EXIT.incomplete;
     endWithRisks(done.risks);
+    if (!key64) await remindOwner({ ...options, passcodeFd });
   });
 }
 
@@ -111,11 +117,6 @@ async function dryRun(
   if (options.json) printJson({ dryRun: true, ...recipient.header, risks: recipient.risks });
   else print(`A backup of ${plainPath(folder)} to ${plainPath(to)} can be made. None was made.`);
   endWithRisks(recipient.risks);
-}
-
-function endWithRisks(risks: readonly string[]): void {
-  warnOfRisks(risks, say);
-  if (risks.length > 0) process.exitCode = EXIT.keyAtRisk;
 }
 
 function backupOptionsOf({

@@ -7,6 +7,8 @@ import { runWithPasswords } from '../device/backups/askpass.ts';
 import { earlierToolsKey, passwordOf, toolsKey } from '../device/backups/tool-passwords.ts';
 import { COMMAND_VARIABLES, HELPERS, OVERRIDING_VARIABLES, WRAPPERS } from './exec-tools.ts';
 import { type CommonOptions, command, type UnlockOptions, withUnlockOptions } from './options.ts';
+import { remindOwner } from './reminders.ts';
+import { endWithRisks, withRisks } from './risks.ts';
 import { inAccount, unlockOf } from './unlock.ts';
 
 interface Options extends CommonOptions, UnlockOptions {
@@ -42,12 +44,14 @@ export function exec(): Command {
     .action(
       async (program: [string, ...string[]], { repository, keep = false, earlier, ...options }: Options) => {
         const how = unlockOf(options);
-        const key = await inAccount(options, (session) =>
-          earlier === undefined ? toolsKey(session, how, keep) : earlierToolsKey(session, how, earlier),
-        );
+        const { result: key, risks } = await inAccount(options, async (session) => {
+          const getting =
+            earlier === undefined ? toolsKey(session, how, keep) : earlierToolsKey(session, how, earlier);
+          return withRisks(session, getting);
+        });
         endWaiting();
         const passwordFor = (tool: string) => passwordOf(key, tool, repository);
-        process.exitCode = await runWithPasswords(
+        const exitCode = await runWithPasswords(
           program,
           passwordFor,
           { ...HELPERS, ...wrappersFor(program[0]) },
@@ -58,6 +62,10 @@ export function exec(): Command {
             return env;
           },
         );
+        endWithRisks(risks);
+        // The program's own failure is the more urgent news.
+        if (exitCode !== 0) process.exitCode = exitCode;
+        await remindOwner(options);
       },
     );
 }

@@ -5,8 +5,10 @@
 
 import { type Command, Option } from 'commander';
 import { print, printJson, say } from '#platform/output';
+import { systemClock } from '#protocol/base';
 import { adoptKey, exportAllKeys, exportKey, forgetKey, keepKey } from '../device/account/key.ts';
 import { formatKey64 } from '../device/account/key64.ts';
+import { formatDate, shortRecipient } from '../device/format.ts';
 import {
   type BackupKey,
   identityOf,
@@ -32,7 +34,8 @@ export function key(): Command {
   return withUnlockOptions(
     command(
       'key',
-      'print the backup key, for other tools',
+      'print the backup key and the keys before it, for paper or for other tools',
+      'holdfast key --digits',
       'holdfast key | age -d -i - /mnt/usb/VERSION/backup.tar.age | tar x',
     ),
   )
@@ -41,7 +44,7 @@ export function key(): Command {
       '--x25519',
       'print the identities for backups made with --x25519, or by earlier releases, for age before 1.3',
     )
-    .option('--all', 'print the earlier keys too, one on each line, the newest first')
+    .option('--all', 'with --json: list the earlier keys too')
     .addOption(
       new Option(
         '--adopt',
@@ -59,32 +62,45 @@ export function key(): Command {
       'print the claim that two people of your organisation need to reset your account, if a stranger registered it',
     )
     .action(async (options: Options) => {
-      const { x25519, keep, forget, claim, all, adopt } = options;
+      const { x25519, keep, forget, claim, all, adopt, json } = options;
       if (claim) return printClaim(options);
       if (forget) return forgetLocalKey(options);
       if (adopt) return adoptCurrentKey(options);
       if (keep) return keepKeyHere(options);
       const unlock = unlockOf(options);
       const keys = await inAccount(options, async (session) =>
-        all ? exportAllKeys(session, unlock) : [await exportKey(session, unlock)],
+        all || !json ? exportAllKeys(session, unlock) : [await exportKey(session, unlock)],
       );
       say('warning: anyone who sees this key can open all your backups; no passcode protects it any more');
       if (x25519) printX25519(keys, options);
-      else await printKeys(keys, options);
+      else if (json) await printKeysAsJson(keys, options);
+      else await printSheet(keys, options);
     });
 }
 
-/** Prints the keys as 64 digits, or as identities for `age -i` from version 1.3 on. */
-async function printKeys(keys: readonly BackupKey[], { digits, all, json }: Options): Promise<void> {
-  const textOf = (key: BackupKey): string => (digits ? formatKey64(key) : identityOf(key)).reveal();
-  if (!json) return print(keys.map(textOf).join('\n'));
+/** Writes a key as 64 digits, or as an identity for `age -i` from version 1.3 on. */
+const textOf = (key: BackupKey, { digits }: Options): string =>
+  (digits ? formatKey64(key) : identityOf(key)).reveal();
+
+/** Prints the current key on the first line, for scripts. Comments are those of an age identity file. */
+async function printSheet(keys: readonly BackupKey[], options: Options): Promise<void> {
+  for (const [index, key] of keys.entries()) {
+    print(textOf(key, options));
+    const name = shortRecipient(await recipientOf(key));
+    print(`# Above: ${index === 0 ? 'your backup key' : 'an earlier key'}, named ${name}`);
+  }
+  print(`# Printed on ${formatDate(systemClock())}. Print it again after a rotation or a reset.`);
+  print('# To restore without the fleet: holdfast restore FROM --to FOLDER --key64');
+}
+
+async function printKeysAsJson(keys: readonly BackupKey[], options: Options): Promise<void> {
   const [current, ...earlier] = await Promise.all(
     keys.map(async (key) => ({
-      [digits ? 'key64' : 'identity']: textOf(key),
+      [options.digits ? 'key64' : 'identity']: textOf(key, options),
       recipient: await recipientOf(key),
     })),
   );
-  printJson(all ? { ...current, earlier } : current);
+  printJson(options.all ? { ...current, earlier } : current);
 }
 
 /** Prints the identities that open backups for X25519 alone, with `age -i` of any version. None is the backup key. */
@@ -120,7 +136,9 @@ async function keepKeyHere(options: Options): Promise<void> {
 }
 
 async function forgetLocalKey(options: Options): Promise<void> {
-  const there = await inAccount(options, (session) => forgetKey(session, confirmLoss(options)));
+  const there = await inAccount(options, (session) => forgetKey(session, confirmLoss(options)), {
+    keep: 'cancel-key',
+  });
   if (options.json) printJson({ kept: false });
   else
     print(

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { readPublishedProfile } from '#platform/deployment';
 import { print, printJson, say } from '#platform/output';
 import { askFor, askForNew } from '#platform/prompts';
-import { readBackupKey } from '../device/account/key.ts';
+import { readBackupKey } from '../device/account/key64.ts';
 import { describeUnmoved, type Move, moveKey, moveWithKey } from '../device/account/move.ts';
 import { askOnce } from '../device/account/unlock.ts';
 import { type HeaderUpdate, updateHeaders } from '../device/backups/update-headers.ts';
@@ -86,7 +86,7 @@ async function moveAll(options: Options): Promise<readonly Move[]> {
     options;
   // A device that keeps its key would already move the account while reading it, and the command would have no
   // move to report.
-  const asAsked = { keep: 'owner-key' } as const;
+  const asAsked = { keep: 'cancel-key' } as const;
   if (withKey || keyFd !== undefined) {
     const key = readBackupKey(await askFor('Backup key', keyFd, '--key-fd')());
     return inAccount(options, (session) => moveWithKey(session, key, { endSuperseded }), asAsked);

@@ -151,3 +151,6 @@ export interface OpenOptions extends CommonOptions, UnlockOptions {
   readonly key64?: true;
   readonly key64Fd?: number;
 }
+
+export const usesKey64 = ({ key64, key64Fd }: OpenOptions): boolean =>
+  key64 === true || key64Fd !== undefined;

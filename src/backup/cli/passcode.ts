@@ -5,14 +5,8 @@ import { print, printJson } from '#platform/output';
 import { askFor, askForNew } from '#platform/prompts';
 import { readText, writeAtomically } from '#platform/system';
 import { isoSeconds } from '#protocol/base';
-import { readBackupKey } from '../device/account/key.ts';
-import {
-  announceReset,
-  changePasscode,
-  checkPasscode,
-  finishReset,
-  setPasscode,
-} from '../device/account/passcode.ts';
+import { readBackupKey } from '../device/account/key64.ts';
+import { announceReset, changePasscode, finishReset, setPasscode } from '../device/account/passcode.ts';
 import type { Session } from '../device/account/session.ts';
 import type { BackupKey } from '../format/key.ts';
 import { type ConfirmOptions, confirmLoss, warnOfLoss, yesOption } from './confirm.ts';
@@ -27,8 +21,9 @@ import {
   withPolicyOptions,
   withUnlockOptions,
 } from './options.ts';
+import { checkOrReplacePasscode, makeFirstCode } from './reminders.ts';
 import { type ResetOrderOptions, readResetOrder } from './reset-order.ts';
-import { byPasscode, inAccount, unlockOf } from './unlock.ts';
+import { inAccount, unlockOf } from './unlock.ts';
 
 export function passcode(): Command {
   return group(
@@ -93,14 +88,15 @@ function set(): Command {
         given,
         resetOrder: readResetOrder(options),
       };
-      const store = (session: Session) =>
-        setPasscode(session, ask, { ...how, confirm: confirmLoss(options) });
-      const recipient = await inAccount(options, store, { policy: policyOf(options) });
-      if (options.json) printJson({ recipient });
-      else
-        print(
-          'The backup key is deposited under your passcode.\nNext: holdfast backup FOLDER --to TARGET; holdfast recovery-code generate.',
-        );
+      const store = async (session: Session): Promise<void> => {
+        const recipient = await setPasscode(session, ask, { ...how, confirm: confirmLoss(options) });
+        if (options.json) return printJson({ recipient });
+        await makeFirstCode(session, options);
+        const hasCode = (await session.account.lastReading())?.hasRecoveryCode;
+        const next = `holdfast backup FOLDER --to TARGET${hasCode ? '' : '; holdfast recovery-code generate'}`;
+        print(`The backup key is deposited under your passcode.\nNext: ${next}.`);
+      };
+      await inAccount(options, store, { policy: policyOf(options) });
     });
 }
 
@@ -132,9 +128,9 @@ function check(): Command {
   return command('check', 'check that you still know the passcode', 'holdfast passcode check')
     .addOption(secretOption('passcode', 'the passcode'))
     .action(async (options: CommonOptions & { passcodeFd?: number }) => {
-      await inAccount(options, (session) => checkPasscode(session, byPasscode(options.passcodeFd, options)));
+      const isRight = await inAccount(options, (session) => checkOrReplacePasscode(session, options));
       if (options.json) printJson({ correct: true });
-      else print('That is your passcode.');
+      else if (isRight) print('That is your passcode.');
     });
 }
 

@@ -1,12 +1,15 @@
 /** Prints what the nodes say of an account, for `holdfast status`. */
 
-import { plainLine, print, printJson } from '#platform/output';
+import { EXIT, plainLine, print, printJson } from '#platform/output';
 import { printTable } from '#platform/table';
 import { systemClock } from '#protocol/base';
 import { renameMembers } from '#protocol/schema';
 import { describeAlert, newPasscodeCommand } from '../device/account/alerts.ts';
 import { type AccountEvent, readableEvents } from '../device/account/events.ts';
 import { type AccountStatus, dismissAlerts, readStatus } from '../device/account/status.ts';
+import { lostVeto, warnOfOwnerKey } from '../device/account/veto.ts';
+import { knownRisks } from '../device/backups/key-check.ts';
+import { warnOfRisks } from '../device/backups/risks.ts';
 import { describeSkipped, describeUnsettled, describeWait, formatDate } from '../device/format.ts';
 import { describeEvent, describeEventGaps, TIME_UNKNOWN } from '../device/format-events.ts';
 import type { CommonOptions } from './options.ts';
@@ -21,6 +24,9 @@ export function showAccount(options: CommonOptions & { dismiss?: true }, more: o
     if (options.json) printJson({ ...accountJson(status), ...more });
     else printAccount(status, status.screen === 'on' && !session.account.state.needsUnlock);
     if (options.dismiss) await dismissAlerts(session, status.alerts);
+    await warnOfOwnerKey(session);
+    warnOfRisks(await lostVeto(session), session.log);
+    if ((await knownRisks(session)).length > 0) process.exitCode = EXIT.keyAtRisk;
   });
 }
 

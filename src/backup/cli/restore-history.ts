@@ -9,17 +9,17 @@ import {
 import { restoreToFolder } from '#client/history/node';
 import { hasUnfinishedRestore, nodePrimitives } from '#client/internal/node';
 import { EXIT, plainLine, print, printJson, say } from '#platform/output';
-import { askFor } from '#platform/prompts';
+import { askForLines } from '#platform/prompts';
 import { printTable } from '#platform/table';
 import { fail, HoldfastError } from '#protocol/base';
-import { parseKey64 } from '../device/account/key64.ts';
+import { readBackupKeys } from '../device/account/key64.ts';
 import { unlock } from '../device/account/unlock.ts';
 import { formatBytes, formatDate } from '../device/format.ts';
 import type { BackupKey } from '../format/key.ts';
 import { overlaps } from '../restore/path-filter.ts';
 import { checkRestore } from '../restore/target.ts';
 import { openHistoryStorage } from '../storage/open-history.ts';
-import { type OpenOptions, progress, warnOfProblems } from './options.ts';
+import { type OpenOptions, progress, usesKey64, warnOfProblems } from './options.ts';
 import { inAccount, unlockOf } from './unlock.ts';
 
 const PARTLY_OTHER_KEY =
@@ -33,34 +33,31 @@ async function withHistory<T>(
   work: (history: History) => Promise<T>,
 ): Promise<T> {
   const storage = await openHistoryStorage(from);
-  const run = (key: BackupKey, vault?: HistoryOptions['vault']): Promise<T> => {
-    // The CLI's own S3 client already retries.
-    const history = openHistory({
-      storage,
-      key: key.reveal(),
-      vault,
-      primitives: nodePrimitives,
-      retryDelaysMs: [],
-    });
-    return work(history).catch((error) => explain(error, history));
-  };
-  if (options.key64 || options.key64Fd !== undefined)
-    return run(parseKey64(await askFor('64-digit key', options.key64Fd, '--key64-fd')()));
-  return inAccount(options, async (session) =>
-    run((await unlock(session, unlockOf(options))).key, await session.account.vault()),
-  );
+  // The CLI's own S3 client already retries.
+  const open = (key: BackupKey, vault?: HistoryOptions['vault']): History =>
+    openHistory({ storage, key: key.reveal(), vault, primitives: nodePrimitives, retryDelaysMs: [] });
+  const run = (history: History): Promise<T> => work(history).catch((error) => explain(error, history));
+  if (!usesKey64(options))
+    return inAccount(options, async (session) =>
+      run(open((await unlock(session, unlockOf(options))).key, await session.account.vault())),
+    );
+  const keys = readBackupKeys(await askForLines('64-digit key', options.key64Fd, '--key64-fd')());
+  // Until the app's first backup after a rotation, only an earlier key of the sheet opens the history.
+  for (const key of keys.length > 1 ? keys : []) if (await opensAny(open(key))) return run(open(key));
+  return run(open(keys[0]));
 }
+
+const opensAny = (history: History): Promise<boolean> =>
+  history.list().then(
+    ({ length }) => length > 0,
+    () => false,
+  );
 
 /** The SDK's messages address an app. */
 async function explain(error: unknown, history: History): Promise<never> {
   const next = 'To choose a snapshot, use --list and --version';
-  if (error instanceof HoldfastError && error.code === 'superseded') {
-    const opensAny = await history.list().then(
-      ({ length }) => length > 0,
-      () => false,
-    );
-    fail('not-allowed', opensAny ? `${PARTLY_OTHER_KEY}. ${next}` : ALL_OTHER_KEY);
-  }
+  if (error instanceof HoldfastError && error.code === 'superseded')
+    fail('not-allowed', (await opensAny(history)) ? `${PARTLY_OTHER_KEY}. ${next}` : ALL_OTHER_KEY);
   if (error instanceof HoldfastError && error.code === 'not-allowed') {
     const snapshots = await history.list().catch(() => []);
     const [first, second] = snapshots.filter(({ isRival }) => isRival);

@@ -2,10 +2,11 @@
 
 import type { Command } from 'commander';
 import { EXIT, plainLine, print, printJson, say } from '#platform/output';
-import { askFor } from '#platform/prompts';
+import { askForLines } from '#platform/prompts';
 import { fail } from '#protocol/base';
 import { openWithKey64 } from '../device/account/key64.ts';
 import type { Unlock } from '../device/account/unlock.ts';
+import { findRisks } from '../device/backups/key-check.ts';
 import { openBackup } from '../device/backups/open-backup.ts';
 import {
   checkBackup,
@@ -25,9 +26,11 @@ import {
   type OpenOptions,
   progress,
   secretOption,
+  usesKey64,
   warnOfProblems,
   withUnlockOptions,
 } from './options.ts';
+import { endWithRisks } from './risks.ts';
 import { inAccount, unlockOf } from './unlock.ts';
 import { describeVersion } from './versions.ts';
 
@@ -35,8 +38,8 @@ function withBackup(cmd: Command): Command {
   return withUnlockOptions(cmd)
     .argument('<from>', 'where the backup is: a folder, or s3://BUCKET/PREFIX')
     .option('--version <name>', 'the version, as `holdfast backups` lists it (default: the newest)')
-    .option('--key64', 'ask for the 64-digit key instead')
-    .addOption(secretOption('key64', 'the 64-digit key'));
+    .option('--key64', 'ask for the 64-digit key or the printed key instead')
+    .addOption(secretOption('key64', 'the 64-digit key, or all that holdfast key has printed,'));
 }
 
 interface RestoreOptions extends OpenOptions {
@@ -153,11 +156,14 @@ export function check(): Command {
     const { version, record } = result.backup;
     const files = result.entries.filter(({ kind }) => kind === 'file').length;
     const gaps = reportGaps(result.backup);
+    const risks = usesKey64(options) ? [] : await inAccount(options, findRisks);
     if (options.json)
-      return printJson({ ...result.selection, files, leftOut: record?.leftOut.count, ...gaps });
-    print(
-      `This backup would restore: ${files} ${files === 1 ? 'file' : 'files'}, ${describeVersion(version, record)}${exceptWarnings()}.`,
-    );
+      printJson({ ...result.selection, files, leftOut: record?.leftOut.count, ...gaps, risks });
+    else
+      print(
+        `This backup would restore: ${files} ${files === 1 ? 'file' : 'files'}, ${describeVersion(version, record)}${exceptWarnings()}.`,
+      );
+    endWithRisks(risks);
   });
 }
 
@@ -169,18 +175,23 @@ async function open<T>(
   options: OpenOptions,
   work: (backup: OpenedBackup, selection: Selection) => Promise<T>,
 ) {
-  const { version, key64, key64Fd } = options;
+  const { version, key64Fd } = options;
   const home = homeOf(options);
   const reportAndWork = async (backup: OpenedBackup) =>
     work(backup, await reportSelection(home, from, backup, version !== undefined));
-  if (!key64 && key64Fd === undefined) {
+  if (!usesKey64(options)) {
     const { backup, nodesThatLied } = await inAccount(options, (session) =>
       openBackup(session, from, version, unlock),
     );
     return { result: await reportAndWork(backup), nodesThatLied };
   }
   return {
-    result: await openWithKey64(from, version, askFor('64-digit key', key64Fd, '--key64-fd'), reportAndWork),
+    result: await openWithKey64(
+      from,
+      version,
+      askForLines('64-digit key', key64Fd, '--key64-fd'),
+      reportAndWork,
+    ),
     nodesThatLied: 0,
   };
 }
@@ -189,8 +200,18 @@ const UNKNOWN_MAKER = 'this backup has no record, so nobody can tell whether one
 const EARLIER_KEY =
   'this backup has an earlier backup key. If that key was stolen, the thief can have read or made it, whatever its date';
 
-/** Says why this is not the newest version, or may not be genuine. @returns fields for the JSON output */
+/**
+ * Says why this is not the newest version, or may not be genuine.
+ * @returns fields for the JSON output
+ * @throws `not-allowed` for a version without a record, unless the person has named it
+ */
 async function reportSelection(home: DeviceHome, from: string, backup: OpenedBackup, isNamed: boolean) {
+  // Attack: whoever can write to the storage removes the records, and plants an archive for the public recipient.
+  if (backup.record === undefined && !isNamed)
+    fail(
+      'not-allowed',
+      `${UNKNOWN_MAKER}: whoever can write to ${from} could have. If you trust that place, pass --version ${backup.version.name} to holdfast restore or holdfast check`,
+    );
   const skipped = isNamed ? [] : await listSkippedVersions(home, from, backup);
   for (const { name, why } of skipped) say(`warning: passed over the newer version ${name}: ${why}`);
   if (skipped.some(({ isLoss }) => isLoss)) process.exitCode = EXIT.incomplete;

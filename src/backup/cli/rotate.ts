@@ -39,6 +39,8 @@ If you have lost another device since then, run holdfast rotate again, with yet 
 const AFTER = `Whoever has the lost device can still read the backups made so far.
 On each of your other devices, run: holdfast key --adopt
 Repositories of restic and the like keep their old passwords until you change them: holdfast exec --earlier 1`;
+const OUTDATED_SHEET =
+  'If you have printed your key, that sheet is out of date: it opens no later backup. Print a new one: holdfast key --digits';
 
 export function rotate(): Command {
   const cmd = command(
@@ -61,6 +63,7 @@ export function rotate(): Command {
         const result = await rotateKey(session, dialogOf(options));
         if (options.json) printJson(result);
         else printResult(result);
+        say(OUTDATED_SHEET);
         warnOfUnfinished(result);
         await offerCode(session, options);
       };
@@ -102,7 +105,7 @@ function dialogOf(options: Options): RotationDialog {
       if (options.dropOldestKeys) return;
       await requireConsent(
         'this account has no room for more earlier keys, so your passcode would no longer open the oldest backups',
-        'Save the keys (holdfast key --all), and pass --drop-oldest-keys',
+        'Save the keys (holdfast key), and pass --drop-oldest-keys',
       );
     },
   };

@@ -3,7 +3,8 @@
  * and never a passcode.
  *
  *   HOME/device.json   0600: the user and the trusted fleet (state.ts has the formats)
- *   HOME/account/      the keys and notes of `BackupAccount`: owner keys, their recipients, and the last reading
+ *   HOME/account/      the keys and notes of `BackupAccount`: an owner key or a cancel key, recipients, record keys, and the
+ *                      last reading
  *   HOME/kept.json     0600: whether this device keeps backup keys, and the keys for other backup programs
  *   HOME/login.json    0600: the login at an OpenID provider (login/login.ts)
  *   HOME/key64.json    0600: the recipient of a 64-digit key, for backups without a fleet

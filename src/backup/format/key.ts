@@ -67,6 +67,10 @@ export const recipientOf = (key: BackupKey): Promise<string> => identityToRecipi
 export const x25519RecipientOf = (key: BackupKey): Promise<string> =>
   identityToRecipient(x25519IdentityOf(key).reveal());
 
+/** Derives the age recipient of the backups of earlier releases. */
+export const legacyRecipientOf = (key: BackupKey): Promise<string> =>
+  identityToRecipient(legacyIdentityOf(key).reveal());
+
 /** Returns the recipients of all backups that open with the key. */
 export async function recipientsOf(key: BackupKey): Promise<ReadonlySet<string>> {
   return new Set(

@@ -21,6 +21,7 @@ import { BackUp } from './pages/back-up.tsx';
 import { LinkedChange } from './pages/change.tsx';
 import { LostDevice } from './pages/lost-device.tsx';
 import { Overview, RecordLost, Unavailable } from './pages/overview.tsx';
+import { Reminder } from './pages/reminder.tsx';
 import { Restore } from './pages/restore.tsx';
 import { Security } from './pages/security.tsx';
 import { Setup } from './pages/setup.tsx';
@@ -39,6 +40,7 @@ const PAGES = {
   'ask-contacts': AskContacts,
   'back-up': BackUp,
   'lost-device': LostDevice,
+  reminder: Reminder,
   restore: Restore,
   account: Account,
   change: LinkedChange,
@@ -108,7 +110,7 @@ async function start(): Promise<Startup> {
 async function checkBrowser(): Promise<void> {
   for (const storage of [localStorage, sessionStorage]) storage.getItem('probe');
   const isRecent = 'toSorted' in Array.prototype && 'isWellFormed' in String.prototype;
-  if (!isRecent) throw new TypeError('this browser is too old');
+  if (!isRecent) throw new TypeError(texts.failed.browser);
   await (await openBrowserStores('holdfast')).clientKey();
 }
 

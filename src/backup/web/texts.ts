@@ -6,7 +6,13 @@
 import type { Check } from '#client';
 import { CHECK_SUMMARIES } from '#client/internal';
 import { type Code, type HoldfastError, sentence } from '#protocol/base';
-import { describeItem, describeSeconds, describeThreshold, methodName } from '../device/format.ts';
+import {
+  describeItem,
+  describeSeconds,
+  describeThreshold,
+  methodName,
+  shortRecipient,
+} from '../device/format.ts';
 import { describeEvent, TIME_UNKNOWN } from '../device/format-events.ts';
 import { fileTexts } from './texts/files.ts';
 import { counted, filesAndSize, fullDate, time } from './texts/format.ts';
@@ -149,10 +155,25 @@ export const texts = {
     lead: 'This change needs an unlock from the last five minutes.',
   },
 
+  reminder: {
+    check: 'Check my passcode',
+    title: 'Do you still know your passcode?',
+    lead: 'A wrong answer uses one guess. The right passcode gives it back.',
+    right: 'That is your passcode',
+    wrong: 'That was not your passcode',
+    replace:
+      'If you have forgotten it, choose a new one with your recovery code or another way to get back in.',
+    onlyMethod: 'If you have forgotten it, your printed key lets you choose a new one.',
+  },
+
   printedKey: {
     title: 'Your backup key',
     lead: 'Print it and lock it away. It unlocks a new device without a guess.',
     qr: 'The key as a QR code',
+    named: (recipient: string) => `Name of this key: ${shortRecipient(recipient)}`,
+    date: (atMs: number) =>
+      `Printed on ${fullDate(atMs)}. This sheet opens all backups up to then, except those from before a reset.`,
+    earlier: 'An earlier key, for older backups',
     warnings: [
       'Whoever has it opens your backups without the vault, and without your sign-in.',
       'A thief with one of your devices cannot void it for the backups made so far. But they can delete those backups, or replace your key. Later backups then need a new printout.',
@@ -170,7 +191,8 @@ export const texts = {
     working: 'Checking',
     wait: (atMs: number) => `Try again on ${time(Math.ceil(atMs / 60_000) * 60_000)}.`,
     locked: 'Your passcode is locked for good.',
-    otherKey: 'This is not the current key of your account. Check it for typing errors.',
+    otherKey:
+      'This is not the current key of your account. Either it is mistyped, or your key was replaced after you printed it.',
     forgot: 'Forgot passcode?',
     none: 'Have none of these?',
   },

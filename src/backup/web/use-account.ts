@@ -1,6 +1,7 @@
 /** Follows a `BackupAccount`, and provides what the pages show of it. */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { AccountOverview, AccountReading, AccountState } from '#client';
+import { mayAskForPasscode } from '../device/account/reminder.ts';
 import { migrateNotes } from './notes.ts';
 import { isSignedOut, type Session } from './session.ts';
 
@@ -92,3 +93,7 @@ export const isUsedUp = ({ reading }: AccountView): boolean =>
 /** Returns the domain of the passkeys that this page may ask for, if the account has any. */
 export const relyingPartyOf = ({ overview }: AccountView): string | undefined =>
   overview?.methods.find(({ passkey }) => passkey?.origins.includes(location.origin))?.passkey?.relyingParty;
+
+/** Tells whether a reminder is due, and a guess at the passcode was wrong since the last right one. */
+export const mayBeForgotten = ({ alerts }: AccountState): boolean =>
+  alerts.some((alert) => alert.kind === 'passcode-reminder' && !mayAskForPasscode(alert));

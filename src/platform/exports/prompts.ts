@@ -5,6 +5,7 @@ export { beginWaiting, endWaiting, Stopped, tellWaiting, whileAsking } from '../
 export { askAtTerminal, confirmed } from '../terminal/question.ts';
 export {
   askFor,
+  askForLines,
   askForNew,
   type NewSecretPrompt,
   type Prompt,

@@ -30,7 +30,7 @@ export const EXIT_CODES = `Exit codes:
   7  the token refused its PIN: a service manager must not try it again
   8  too soon after wrong guesses or many requests: the message says how long to wait
   9  incomplete: the command is done, except for what it lists
- 10  the backup is made, but its key is at risk: the warning says what to do`;
+ 10  the command is done, but the backup key is at risk: the warning says what to do`;
 
 const exits: Partial<Readonly<Record<Code, number>>> = {
   'wrong-passcode': EXIT.wrongPasscode,

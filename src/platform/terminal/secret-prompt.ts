@@ -89,6 +89,11 @@ function readDescriptor(fd: number, option: string): Buffer {
  */
 const isPiped = (fd: number | undefined): fd is number => fd !== undefined && !isatty(fd);
 
+async function readSecret(what: string, fd: number | undefined, option: string): Promise<Uint8Array> {
+  if (isPiped(fd)) return readDescriptor(fd, option);
+  return withTerminal(fd, option, (input) => askHidden(input, `${what}: `, option));
+}
+
 /**
  * Returns a function that asks for an existing secret.
  * @param what name of the secret in the prompt, such as "Passcode"
@@ -96,11 +101,16 @@ const isPiped = (fd: number | undefined): fd is number => fd !== undefined && !i
  * @param option name of that option
  */
 export function askFor(what: string, fd: number | undefined, option: string): Prompt {
-  const raw = async (): Promise<Uint8Array> =>
-    isPiped(fd)
-      ? readDescriptor(fd, option)
-      : withTerminal(fd, option, (input) => askHidden(input, `${what}: `, option));
+  const raw = (): Promise<Uint8Array> => readSecret(what, fd, option);
   return Object.assign(async () => secretIn(await raw(), what, option), { raw });
+}
+
+/** Like `askFor`, but gives all lines that are no comments, as for a file of several keys. */
+export function askForLines(what: string, fd: number | undefined, option: string): Prompt {
+  return async () => {
+    const lines = await linesOf(await readSecret(what, fd, option), `the ${what}`, option);
+    return lines.filter((line) => !line.startsWith('#')).join('\n');
+  };
 }
 
 /**
@@ -169,7 +179,8 @@ async function askHidden(input: ReadStream, prompt: string, option: string): Pro
     const typed = await askAtTerminal(prompt, {
       input,
       hidden: true,
-      isPartial: (pasted) => isBlank(pasted) || isPartial(pasted, option),
+      // A code may be wrapped, and a key may have earlier keys below it.
+      isPartial: (pasted) => isBlank(pasted) || option in LENGTHS,
     });
     if (typed === undefined) throw NOTHING_TYPED;
     if (!isBlank(typed)) return Buffer.from(`${typed.replace(/^\s*\n/, '')}\n`);

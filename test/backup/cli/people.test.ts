@@ -138,7 +138,8 @@ describe(
           /^error: superseded: .*--earlier 1/m,
         );
         expect(await other.run(['exec', '--earlier', '1', '--', ...restic, 'check'])).toMatchObject({
-          code: 0,
+          code: 10,
+          err: expect.stringContaining('holdfast key --adopt'),
         });
         await other.json(['passcode', 'change'], { passcode: PIN, 'new-passcode': NEW_PIN });
         const { out } = await other.run(
@@ -231,6 +232,9 @@ describe(
       // The phone has changed her methods, and the laptop warns of that until she has read it.
       expect((await laptop.run(backup('alice'))).code).toBe(10);
       await laptop.json(['status', '--dismiss']);
+      // Its cancel key has ended with the earlier recovery code.
+      expect((await laptop.run(backup('alice'))).err).toMatch(/AT RISK.*cannot cancel.*key --adopt/);
+      await laptop.json(['key', '--adopt'], { passcode: NEW_PIN });
       await laptop.json([...backup('alice'), '--x25519']);
       const { code: exit, out, err } = await phone.run(['key', '--x25519'], { passcode: NEW_PIN });
       expect({ exit, out }).toEqual({
@@ -301,7 +305,7 @@ describe(
     it('is told that an earlier key has kept its recovery code, until she replaces it', async () => {
       await phone.json(['recovery-code', 'generate'], { passcode: PIN });
       const warning = 'URGENT: An earlier key still has a part of your account';
-      await replaceKeyOn(phone.home, NEW_PIN);
+      await replaceKeyOn(phone.home, NEW_PIN, PIN);
       expect((await phone.run(['status'])).out).toContain(warning);
       await phone.json(['recovery-code', 'generate', '--yes'], { passcode: NEW_PIN });
       expect((await phone.run(['status'])).out).not.toContain(warning);

@@ -288,7 +288,7 @@ it(
     await setUp(tablet);
     await on(tablet, (session) => makeRecoveryCode(session, withPin(), log, yes));
     await on(laptop, (session) => changePasscode(session, withPin(), typing(PIN)));
-    await replaceKeyOn(laptop.path, '592716');
+    await replaceKeyOn(laptop.path, '592716', PIN);
     const areDone = async () =>
       (await new Device(tablet.path).json<{ done: boolean }[]>(['delete', '--announce', '--yes'])).map(
         ({ done }) => done,

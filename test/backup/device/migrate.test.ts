@@ -21,6 +21,12 @@ import { NEW_PIN, no, PIN, PROFILE, rotation, Terminal, typing, yes } from './te
 
 withLongTimeouts();
 
+/** Returns what release 0.8 saved of a key's recipients. */
+async function recipientsOf(key: string) {
+  const { recipient, x25519 } = JSON.parse(await describeRecipient(key));
+  return { recipient, x25519 };
+}
+
 const base64url = (bytes: string | Uint8Array) =>
   (typeof bytes === 'string' ? Buffer.from(bytes, 'hex') : Buffer.from(bytes)).toString('base64url');
 const kept = { method: PASSCODE, ask: () => expect.fail('it asks'), mayUseKept: true };
@@ -28,7 +34,7 @@ const dialog = rotation(PIN, NEW_PIN);
 
 /** Returns the fields in which 0.8 kept a key. */
 async function fieldsOf(key: string) {
-  const backup = { fleet: NO_ID, entry: NO_ID, slot: NO_ID, ...JSON.parse(await describeRecipient(key)) };
+  const backup = { fleet: NO_ID, entry: NO_ID, slot: NO_ID, ...(await recipientsOf(key)) };
   return { backup, owner: base64url(ownerScalar(key).reveal()) };
 }
 

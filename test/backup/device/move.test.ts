@@ -6,8 +6,8 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { exportKey, readBackupKey } from '../../../src/backup/device/account/key.ts';
-import { formatKey64 } from '../../../src/backup/device/account/key64.ts';
+import { exportKey } from '../../../src/backup/device/account/key.ts';
+import { formatKey64, readBackupKey } from '../../../src/backup/device/account/key64.ts';
 import { makeRecoveryCode } from '../../../src/backup/device/account/methods.ts';
 import { moveKey, moveWithKey } from '../../../src/backup/device/account/move.ts';
 import { setPasscode } from '../../../src/backup/device/account/passcode.ts';

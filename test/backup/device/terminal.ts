@@ -39,6 +39,8 @@ export class Terminal {
   readonly phone: Phone;
   /** What the last command has logged. */
   lines: string[] = [];
+  /** What the account has stored on this computer, by name. */
+  readonly files = new Map<string, string>();
   readonly #options: Partial<BackupAccountOptions>;
 
   /** @param keys gets each backup key that the device has had, by its recipient */
@@ -50,6 +52,14 @@ export class Terminal {
     };
     this.#options = { recipientOf, verifyPerson: () => true };
     this.phone = new Phone(world.fleet, this.#options);
+    for (const store of [this.phone.keyStore, this.phone.storage]) {
+      const save = store.setItem;
+      const setItem = (name: string, text: string) => {
+        this.files.set(name, text);
+        return save(name, text);
+      };
+      Object.assign(store, { setItem });
+    }
     onTestFinished(() => rmSync(this.home.path, { recursive: true }));
   }
 
@@ -61,7 +71,7 @@ export class Terminal {
     const { home, phone } = this;
     if (!(await home.isSetUp())) await home.save(PROFILE);
     const start = (keepsKey = false) => {
-      Object.assign(this.#options, { keep: keepsKey ? 'backup-key' : 'owner-key' });
+      Object.assign(this.#options, { keep: keepsKey ? 'backup-key' : 'cancel-key' });
       phone.restart();
       return phone.account;
     };

@@ -1,5 +1,6 @@
 /** Names the command for each alert of the account. */
 import type { AccountAlert, AccountReading, AccountState } from '#client';
+import { mayAskForPasscode } from './reminder.ts';
 import type { Session } from './session.ts';
 
 export type Alert = AccountAlert & {
@@ -25,7 +26,10 @@ export const isDismissible = (alert: AccountAlert): boolean =>
 
 export function describeAlert(alert: Alert): string {
   const { message, command, isUrgent } = alert;
-  if (!isUrgent || !isDismissible(alert))
+  const isReminder = alert.kind === 'passcode-reminder';
+  if (isReminder && command !== undefined && !mayAskForPasscode(alert))
+    return `${message} If you have forgotten it, run: ${command}`;
+  if (!isUrgent || !isDismissible(alert) || isReminder)
     return command === undefined ? message : `${message} Run: ${command}`;
   const otherwise = command === undefined ? '' : `. Otherwise: ${command}`;
   return `${message} If all is well, run: holdfast status --dismiss${otherwise}`;
@@ -58,7 +62,7 @@ function commandFor(alert: AccountAlert, reading: AccountReading, hasKey: boolea
     case 'reset-order':
       return undefined;
     case 'passcode-reminder':
-      return 'holdfast passcode check';
+      return reminderCommand(alert, reading);
     case 'fleet-restored':
       return alert.conflicts.length > 0 ? 'holdfast key --adopt' : undefined;
     case 'key-replaced':
@@ -90,6 +94,12 @@ function commandFor(alert: AccountAlert, reading: AccountReading, hasKey: boolea
     case 'no-second-method':
       return reading.hasRecoveryCode ? 'holdfast passkey add' : 'holdfast recovery-code generate';
   }
+}
+
+function reminderCommand(reminder: AccountAlert, { methods }: AccountReading): string | undefined {
+  if (mayAskForPasscode(reminder)) return 'holdfast passcode check';
+  const others = methods.filter(({ kind }) => kind !== 'passcode');
+  return others.length > 0 ? newPasscodeCommand({ methods: others }, false) : undefined;
 }
 
 /** Tells this device's recovery by contacts from its reset, which are the two requests that it can have made. */

@@ -1,7 +1,7 @@
 /** Deletes the backup key from the fleet. Afterwards only those who have the key can open existing backups. */
 import type { RecoveryMethodId, ResetOrder } from '#client';
 import { describeSeconds, methodName } from '../format.ts';
-import { hasOwnerKey } from './methods.ts';
+import { isOwnersDevice } from './methods.ts';
 import { describeHold, expectDone } from './results.ts';
 import { readState, type Session } from './session.ts';
 import { type Unlock, unlock } from './unlock.ts';
@@ -32,7 +32,7 @@ export async function deleteKey(
   for (const how of unlocks)
     if (how.method.kind === 'passcode' ? hasPasscode : hasRecoveryCode) await unlock(session, how);
   const accept = ['backups'] as const;
-  const result = await (unlocks.length > 0 && hasOwnerKey(account.state)
+  const result = await (unlocks.length > 0 && isOwnersDevice(account.state)
     ? account.turnOff({ accept })
     : account.requestDeletion({ accept, resetOrder }));
   const deletions = result.deletions ?? expectDone(result).deletions ?? [];

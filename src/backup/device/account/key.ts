@@ -3,12 +3,10 @@
  * explicitly.
  */
 
-import { bech32 } from '@scure/base';
-import { fail, Secret, toHex } from '#protocol/base';
-import { type BackupKey, HYBRID, recipientOf } from '../../format/key.ts';
+import { fail, type Secret, toHex } from '#protocol/base';
+import { type BackupKey, recipientOf } from '../../format/key.ts';
 import type { ConfirmLoss } from '../ui.ts';
 import { warnOfAlerts } from './alerts.ts';
-import { parseKey64 } from './key64.ts';
 import { keyOfDigits, keyOfOwner, keysAtHand, ownerNameOf, usedKey } from './recipient.ts';
 import { expectDone, isTolerable } from './results.ts';
 import type { Session } from './session.ts';
@@ -21,37 +19,37 @@ export async function keptKey({ account }: Session): Promise<BackupKey | undefin
 }
 
 /**
- * Returns the backup key, to print it.
+ * Returns the backup key, for a program.
  * @throws errors of unlocking, unless this device keeps a key
  */
 export async function exportKey(session: Session, how: Unlock): Promise<BackupKey> {
   try {
     return await (await unlock(session, how)).key;
   } catch (error) {
-    const kept = how.mayUseKept && (await keptKey(session));
-    if (!kept) return (await keptAfterDeletion(session, how, error))[0];
-    if (!isTolerable(error)) throw error;
-    await warnOfAlerts(session, ['key-replaced']);
-    session.log(
-      `warning: this device keeps this key, and it is not known whether the fleet still does: ${error.message}`,
-    );
-    return kept;
+    return (await keptWithoutFleet(session, how, error))[0];
   }
 }
 
 /**
- * Returns the keys that this device keeps, if no fleet is known to have one. They may be the only copies.
- * @throws the error of the unlock otherwise
+ * Returns the keys that this device keeps, the one in use first, after the fleet has failed to give a key. If the
+ * account is deleted, they may be the only copies.
+ * @throws that failure if the person has named a recovery method, or the fleet may have a key that is not kept here
  */
-async function keptAfterDeletion(
-  { account, log }: Session,
+async function keptWithoutFleet(
+  session: Session,
   how: Unlock,
   error: unknown,
 ): Promise<readonly [BackupKey, ...BackupKey[]]> {
+  const { account, log } = session;
+  if (!how.mayUseKept || !isTolerable(error)) throw error;
+  const used = await keptKey(session);
+  const [first, ...others] = distinct([...(used ? [used] : []), ...(await keysAtHand(account))]);
   const mayBeEmpty = (await account.lastReading())?.isEmpty !== false;
-  const [first, ...others] = how.mayUseKept && mayBeEmpty ? await keysAtHand(account) : [];
-  if (first === undefined || !isTolerable(error)) throw error;
-  log(`warning: this is only what this device keeps: ${error.message}`);
+  if (first === undefined || (used === undefined && !mayBeEmpty)) throw error;
+  await warnOfAlerts(session, ['key-replaced']);
+  log(
+    `warning: this is only what this device keeps, and it is not known whether the fleet still does: ${error.message}`,
+  );
   return [first, ...others];
 }
 
@@ -66,18 +64,31 @@ export const distinct = (keys: readonly Secret<Uint8Array>[]): readonly Secret<U
 ];
 
 /** Returns the keys before this one, the newest first. There are none if the fleet keeps no history for this key. */
-export async function earlierKeysOf({ account }: Session, key: BackupKey): Promise<readonly BackupKey[]> {
-  if ((await account.lastReading())?.rotation === 'none') return [];
+export async function earlierKeysOf(
+  { account, log }: Session,
+  key: BackupKey,
+): Promise<readonly BackupKey[]> {
+  const { rotation, passcode } = (await account.lastReading()) ?? {};
+  // Only the passcode's record says whether there was a rotation.
+  if (rotation === 'none' && passcode !== undefined && !passcode.isRecordLost) return [];
   try {
     return (await (await account.vault()).earlierKeys(key.reveal())).map(keyOfDigits);
   } catch (error) {
-    if (isTolerable(error) && error.code === 'not-allowed') return [];
-    throw error;
+    if (!isTolerable(error) || !['not-allowed', 'record-lost'].includes(error.code)) throw error;
+    if (error.code === 'record-lost')
+      log('warning: the fleet has lost a record of your account, so earlier keys may be missing');
+    return [];
   }
 }
 
-export const exportAllKeys = (session: Session, how: Unlock): Promise<readonly BackupKey[]> =>
-  unlockAllKeys(session, how).catch((error: unknown) => keptAfterDeletion(session, how, error));
+/** Returns the keys for a printed sheet: the current one, and all that rotations have replaced. */
+export async function exportAllKeys(session: Session, how: Unlock): Promise<readonly BackupKey[]> {
+  const keys = await unlockAllKeys(session, how).catch((error) => keptWithoutFleet(session, how, error));
+  const { owner } = session.account.state;
+  if (owner !== undefined && !keys.some((key) => ownerNameOf(key) === owner))
+    session.log('warning: your account has a newer key, so these keys do not open its latest backups');
+  return keys;
+}
 
 /**
  * Lets this device back up under the account's current key, and accepts the account as a restored fleet has it.
@@ -127,24 +138,9 @@ export async function forgetKey({ account, home }: Session, confirm: ConfirmLoss
     await confirm(
       'This removes the backup key from this device. If your passcode is forgotten or locked, and you have no other recovery method, your backups are lost.',
     );
+  // Only the backup key gets the cancel key. Without a fleet, the owner key stays until the next unlock.
+  if (owners.length > 0) await account.refresh();
   expectDone(await account.forgetKeys({ accept: ['keys-on-device'] }));
   await home.remove('kept.json');
   return owners.length > 0;
-}
-
-/** Reads a backup key that a person typed: an age identity, or 64 digits. @throws `malformed` */
-export function readBackupKey(typed: string): BackupKey {
-  const text = typed.trim().toUpperCase();
-  if (!text.startsWith('AGE-SECRET-KEY-')) return parseKey64(typed);
-  // Prevents a mistake: an identity that opens only some backups must not become the account's backup key.
-  if (!text.startsWith(HYBRID))
-    return fail(
-      'malformed',
-      `this opens some backups, and is not the backup key: give ${HYBRID}1... or 64 digits`,
-    );
-  try {
-    return new Secret(bech32.decodeToBytes(text).bytes);
-  } catch (error) {
-    return fail('malformed', 'the age identity is mistyped', {}, error);
-  }
 }

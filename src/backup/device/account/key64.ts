@@ -7,6 +7,7 @@
 import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { bech32 } from '@scure/base';
 import { canonicalCode } from '#client/internal';
 import type { Prompt } from '#platform/prompts';
 import {
@@ -24,6 +25,7 @@ import { headerFor } from '../../format/header.ts';
 import {
   type BackupKey,
   generateBackupKey,
+  HYBRID,
   recipientOf,
   recipientsOf,
   x25519RecipientOf,
@@ -34,7 +36,8 @@ import { listVersions, type Version } from '../../storage/versions.ts';
 import { type BackupOptions, DEFAULT_OPTIONS } from '../backups/preflight.ts';
 import { versionsAt } from '../backups/restore.ts';
 import { type BackupResult, type Recipient, runBackup } from '../backups/run-backup.ts';
-import { type OpenedBackup, selectVersion } from '../backups/select-version.ts';
+import { type OpenedBackup, selectEarlierVersion, selectVersion } from '../backups/select-version.ts';
+import { findTypo } from '../backups/typo.ts';
 import { shortRecipient } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import type { ConfirmLoss, Progress } from '../ui.ts';
@@ -63,6 +66,33 @@ export function parseKey64(typed: string): BackupKey {
   if (text.length !== DIGITS) return fail('malformed', `expected ${DIGITS} digits`, { got: text.length });
   return new Secret(idToBytes(toId(text)));
 }
+
+/** Reads a backup key that a person typed: an age identity, or 64 digits. @throws `malformed` */
+export function readBackupKey(typed: string): BackupKey {
+  const text = typed.trim().toUpperCase();
+  if (!text.startsWith('AGE-SECRET-KEY-')) return parseKey64(typed);
+  // Prevents a mistake: an identity that opens only some backups must not become the account's backup key.
+  if (!text.startsWith(HYBRID))
+    return fail(
+      'malformed',
+      `this opens some backups, and is not the backup key: give ${HYBRID}1... or 64 digits`,
+    );
+  try {
+    return new Secret(bech32.decodeToBytes(text).bytes);
+  } catch (error) {
+    return fail('malformed', 'the age identity is mistyped', {}, error);
+  }
+}
+
+/** Reads one backup key, or the lines of a sheet that `holdfast key` has printed. @throws `malformed` */
+export function readBackupKeys(typed: string): readonly [BackupKey, ...BackupKey[]] {
+  const [first = '', ...earlier] = typed.split('\n').filter((line) => WHOLE_KEY.test(line.trim()));
+  // One key may be wrapped, or stand inside a message.
+  if (earlier.length === 0) return [readBackupKey(first || typed)];
+  return [readBackupKey(first), ...earlier.map(readBackupKey)];
+}
+
+const WHOLE_KEY = /^(AGE-SECRET-KEY-PQ-1\w{58}|([0-9a-f]{4}[ -]?){16})$/i;
 
 /**
  * Refuses to replace the device's key, and names the option that allows it.
@@ -159,7 +189,7 @@ export async function checkKey64(
       : (await versionsAt(from, undefined)).find(({ header }) => header)?.header?.recipient;
   const key = parseKey64(await ask());
   const fitting = await recipientsOf(key);
-  if (expected !== undefined && !fitting.has(expected)) refuseKey(expected);
+  if (expected !== undefined && !fitting.has(expected)) await refuseKey(key, expected);
   if (own !== undefined && fitting.has(own)) await rm(uncheckedMark(home), { force: true });
   return { recipient: await recipientOf(key), compared: expected !== undefined };
 }
@@ -216,8 +246,8 @@ export async function backUpWithKey64(
 }
 
 /**
- * Opens a backup with its 64 digits.
- * @param wanted the name of a version; by default the newest that has this key
+ * Opens a backup with its 64 digits, or with any key of a printed sheet.
+ * @param wanted the name of a version; by default the newest that has the first key, or else an earlier one
  * @throws `malformed` if it is another key; errors of `work`
  */
 export async function openWithKey64<T>(
@@ -227,16 +257,32 @@ export async function openWithKey64<T>(
   work: (backup: OpenedBackup) => Promise<T>,
 ) {
   const versions = await versionsAt(from, wanted);
-  const backup = await selectVersion(versions, parseKey64(await ask()));
+  const [key, ...earlier] = readBackupKeys(await ask());
+  const backup = (await selectVersion(versions, key)) ?? (await selectEarlierVersion(versions, earlier));
   if (backup !== undefined) return work(backup);
-  const expected = versions.find(({ header }) => header)?.header?.recipient;
-  return expected
-    ? refuseKey(expected)
-    : fail('storage-unfaithful', `${versions[0]?.damage}, and this key does not open this backup`);
+  const expected = versions.flatMap(({ header }) => header?.recipient ?? []);
+  const [newest] = expected;
+  if (newest === undefined)
+    return fail('storage-unfaithful', `${versions[0]?.damage}, and this key does not open this backup`);
+  const fitting = await recipientsOf(key);
+  const opened = (await versionsAt(from, undefined)).find(({ header }) =>
+    fitting.has(header?.recipient ?? ''),
+  );
+  if (opened === undefined) return refuseKey(key, newest, ...expected);
+  return fail('malformed', `this is another key: it opens version ${opened.name}. ${WHERE_TO_LOOK}`, {
+    expected: shortRecipient(newest),
+  });
 }
 
-function refuseKey(expected: string): never {
-  return fail('malformed', 'this is another key, or a digit of it is wrong: compare it with the paper', {
-    expected: shortRecipient(expected),
-  });
+const WHERE_TO_LOOK =
+  'A sheet that was printed after a rotation lists the earlier keys too, each with its name';
+
+/** Says whether a key is mistyped, or is another key. @param others further recipients whose key may be meant */
+async function refuseKey(key: BackupKey, recipient: string, ...others: readonly string[]): Promise<never> {
+  const group = await findTypo(key, [recipient, ...others]);
+  const message =
+    group === undefined
+      ? `this is another key, unless several of its digits are wrong. ${WHERE_TO_LOOK}`
+      : `this key is mistyped: compare its group ${group} with the paper`;
+  return fail('malformed', message, { expected: shortRecipient(recipient) });
 }

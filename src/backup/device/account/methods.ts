@@ -1,8 +1,9 @@
 /** Makes a recovery code, removes a passkey, and cancels announced changes. */
-import type { AccountState, CancelResult, Passkey, PendingChange } from '#client';
+import type { AccountState, ActionResult, CancelResult, Passkey, PendingChange } from '#client';
 import { escapeInvisible, fail } from '#protocol/base';
 import type { ConfirmLoss } from '../ui.ts';
 import { unlockCurrent } from './passcode.ts';
+import { usedKey } from './recipient.ts';
 import { expectDone, warnOf } from './results.ts';
 import { readState, requireWritable, resumeChanges, type Session } from './session.ts';
 import { type Unlock, unlock } from './unlock.ts';
@@ -11,8 +12,8 @@ const REPLACED =
   'You have a recovery code already. A new one replaces it, and the one on your paper stops working.';
 const EARLIER_KEY = 'It opens an earlier backup key, so the backups made with that key may be lost for good.';
 
-/** Tells whether this device has at least the owner key of the account's key. */
-export const hasOwnerKey = ({ screen, needsUnlock }: AccountState): boolean =>
+/** Tells whether this device has the account's key, its owner key or a cancel key for it. */
+export const isOwnersDevice = ({ screen, needsUnlock }: AccountState): boolean =>
   screen === 'on' || needsUnlock === true;
 
 /**
@@ -81,12 +82,13 @@ export async function removePasskey(
     );
   const isEarlier = !account.state.methods.some(({ id }) => id === found.id);
   await confirm(`This passkey will no longer open your backups.${isEarlier ? ` ${EARLIER_KEY}` : ''}`);
-  if (!hasOwnerKey(account.state)) await unlockCurrent(session, how);
+  if (!isOwnersDevice(account.state) || (await usedKey(account))?.ownerScalar === '')
+    await unlockCurrent(session, how);
   expectDone(await account.removeMethod(found.id));
 }
 
 /**
- * Cancels every announced change of the account. With the owner key of this device, that needs no input.
+ * Cancels every announced change of the account. With this device's owner key or cancel key, that needs no input.
  * @param list called with what is announced, before the person is asked for anything
  * @returns what became of each change
  */
@@ -100,15 +102,18 @@ export async function cancelAnnounced(
   const waiting = await (await account.vault()).announced();
   list(waiting);
   if (waiting.length === 0) return [];
-  const cancel = async (): Promise<readonly CancelResult[]> => {
-    const result = await account.cancelPendingChanges();
-    return result.cancellations ?? expectDone(result).cancellations ?? [];
-  };
+  const outcomesOf = (result: ActionResult): readonly CancelResult[] =>
+    result.cancellations ?? expectDone(result).cancellations ?? [];
   const isDone = ({ outcome }: CancelResult): boolean => outcome !== 'skipped';
-  const first = hasOwnerKey(state) ? await cancel() : undefined;
+  const tried = isOwnersDevice(state) ? await account.cancelPendingChanges() : undefined;
+  const isKeyOutdated = tried?.kind === 'refused' && tried.reason === 'needs-unlock';
+  const first = tried && !isKeyOutdated ? outcomesOf(tried) : undefined;
   if (first?.every(isDone)) return first;
   if (first !== undefined) log('a change waits in another fleet, under another key: looking for that key');
   const unlocking = unlock({ ...session, log: () => undefined }, how);
   const { cancellations = [] } = (await (first ? unlocking.catch(warnOf(log)) : unlocking)) ?? {};
-  return [...[...(first ?? []), ...cancellations].filter(isDone), ...(await cancel())];
+  return [
+    ...[...(first ?? []), ...cancellations].filter(isDone),
+    ...outcomesOf(await account.cancelPendingChanges()),
+  ];
 }

@@ -3,11 +3,15 @@ import type { BackupAccount, OwnerKey } from '#client';
 import { ownerOf } from '#client/internal';
 import { type Id, idToBytes, Secret, toHex } from '#protocol/base';
 import type { Deposit } from '../../format/header.ts';
-import { type BackupKey, recipientOf, x25519RecipientOf } from '../../format/key.ts';
-import { type RecordKey, recordKeyOfOwner } from '../../format/record.ts';
+import { type BackupKey, decodeKey, encodeKey, recipientOf, x25519RecipientOf } from '../../format/key.ts';
+import { type RecordKey, recordKeyOf, recordKeyOfOwner } from '../../format/record.ts';
 
-/** The age recipients of a key. A migrated key also has the place of its last backup. */
-export type Recipients = Partial<Deposit> & { readonly recipient: string; readonly x25519?: string };
+/** The age recipients of a key, and its record key in base64url. A migrated key also has the place of its last backup. */
+export type Recipients = Partial<Deposit> & {
+  readonly recipient: string;
+  readonly x25519?: string;
+  readonly records?: string;
+};
 
 /** Converts a key from the 64 hex digits that the SDK uses. */
 export const keyOfDigits = (digits: string): BackupKey => new Secret(idToBytes(digits as Id));
@@ -17,14 +21,21 @@ export const ownerNameOf = (key: BackupKey): string => toHex(ownerOf(key).public
 /** Returns what the account saves with an owner key, so that this device can back up without the backup key. */
 export async function describeRecipient(digits: string): Promise<string> {
   const key = keyOfDigits(digits);
-  return JSON.stringify({ recipient: await recipientOf(key), x25519: await x25519RecipientOf(key) });
+  return JSON.stringify({
+    recipient: await recipientOf(key),
+    x25519: await x25519RecipientOf(key),
+    records: encodeKey(recordKeyOf(key)),
+  });
 }
 
 export const recipientsIn = (key: OwnerKey | undefined): Recipients | undefined =>
   key?.recipient === undefined ? undefined : (JSON.parse(key.recipient) as Recipients);
 
-export const recordKeyIn = ({ ownerScalar }: OwnerKey): RecordKey =>
-  recordKeyOfOwner(keyOfDigits(ownerScalar));
+/** Returns the key of the backups' records. Before release 0.10, a device saved only the owner key to derive it from. */
+export function recordKeyIn(key: OwnerKey): RecordKey {
+  const records = recipientsIn(key)?.records;
+  return records === undefined ? recordKeyOfOwner(keyOfDigits(key.ownerScalar)) : decodeKey(records);
+}
 
 /** Returns the backup keys that are at hand, the current one first. */
 export const keysAtHand = async (account: BackupAccount): Promise<readonly BackupKey[]> =>

@@ -33,7 +33,7 @@ export interface SessionOptions {
   /** For a passcode that the command stores. */
   readonly policy?: VaultPolicy;
   /** By default, the device saves backup keys only after `holdfast key --keep`. */
-  readonly keep?: 'owner-key';
+  readonly keep?: 'cancel-key';
 }
 
 /** Runs a command with the account, and then closes its connections. Nothing is sent until the command asks the fleet. */
@@ -58,7 +58,7 @@ export async function withAccount<T>(
       login: () => '',
       userId: profile.user,
       about: [profile.user],
-      keep: savesKeys && keep === undefined ? 'backup-key' : 'owner-key',
+      keep: savesKeys && keep === undefined ? 'backup-key' : 'cancel-key',
       recipientOf: async (key: string) => (await import('./recipient.ts')).describeRecipient(key),
       // The CLI needs no screen lock: whoever can run it can also read its files.
       verifyPerson: () => true,

@@ -17,6 +17,7 @@ import { type BackupResult, type Recipient, runBackup } from './run-backup.ts';
 /**
  * Backs up a folder under the account's key.
  * @param target a folder, created if missing, or `s3://BUCKET/PREFIX`
+ * @param onNewKey called after the first backup has made the key, while the key is still in memory
  * @throws `other-than-before` if the backup looks like an accident, and errors of `writeVersion`
  */
 export async function backUp(
@@ -26,9 +27,14 @@ export async function backUp(
   askNew: NewSecretPrompt,
   progress: Progress,
   options: BackupOptions = DEFAULT_OPTIONS,
+  onNewKey?: () => Promise<void>,
 ): Promise<BackupResult> {
   await checkBackupPaths(folder, target);
-  const recipient = await recipientInFleet(session, options.x25519, askNew);
+  const makeKey = async (): Promise<void> => {
+    await setPasscode(session, askNew, { confirm: CONFIRMED });
+    await onNewKey?.();
+  };
+  const recipient = await recipientInFleet(session, options.x25519, makeKey);
   return runBackup(session.home, folder, target, recipient, progress, options).catch(
     failWithRisks(recipient.risks, session.log),
   );
@@ -36,23 +42,23 @@ export async function backUp(
 
 /**
  * Returns for whom this device encrypts, after the fleet was asked about that key.
- * @param askNew asks for the passcode of a new key, if this device has none
+ * @param makeKey called if this device has no key
  * @throws `superseded`, `not-found` or `locked` if the account allows no backup; `configuration` without a key
  */
 export async function recipientInFleet(
   session: Session,
   x25519: boolean | undefined,
-  askNew?: NewSecretPrompt,
+  makeKey?: () => Promise<void>,
 ): Promise<Recipient> {
   const { key, refusal, risks } = await checkKey(session);
   if (key !== undefined) return { header: headerFor(key.header, x25519), recordKey: key.recordKey, risks };
   warnOfRisks(risks, session.log);
   if (refusal !== undefined) throw refusal;
-  if (askNew === undefined)
+  if (makeKey === undefined)
     return fail(
       'configuration',
       'this device has no backup key yet: make a backup, or run holdfast passcode set',
     );
-  await setPasscode(session, askNew, { confirm: CONFIRMED });
+  await makeKey();
   return recipientInFleet(session, x25519);
 }

@@ -7,10 +7,11 @@ import { type Code, DAY_MS, fromBase64url, HoldfastError, Secret, systemClock } 
 import type { Deposit } from '../../format/header.ts';
 import { recordKeyOfOwner } from '../../format/record.ts';
 import { type Alert, alertsOf, describeAlert, isContactRequest } from '../account/alerts.ts';
-import { hasOwnerKey } from '../account/methods.ts';
+import { isOwnersDevice } from '../account/methods.ts';
 import { recipientsIn, recordKeyIn, usedKey } from '../account/recipient.ts';
 import { isTolerable } from '../account/results.ts';
 import { readState, type Session } from '../account/session.ts';
+import { lostVeto, warnOfOwnerKey } from '../account/veto.ts';
 import { describeSeconds } from '../format.ts';
 import { checkV1Key } from '../v1/key-check.ts';
 import type { BackupKeys, KeyCheck } from './keys.ts';
@@ -46,13 +47,26 @@ export async function checkKey(session: Session): Promise<KeyCheck> {
     (await preparedKey(session)) ??
     (alerts.some(isKeyLost) ? undefined : await migratedKey(session, reading));
   if (key === undefined) return refuse(session, alerts, failure);
-  const risks = risksIn(alerts, reading);
+  await warnOfOwnerKey(session);
+  const risks = await knownRisks(session);
   if (failure === undefined) return { key, risks };
   const unasked = `could not ask the fleet whether it still keeps your backup key: ${failure.message}`;
   const isLasting = LASTING.includes(failure.code);
   if (!isLasting) log(unasked);
   const last = reading ? { atMs: reading.readAtMs, risks } : await session.home.oldKeyCheck();
   return { key, risks: [...(isLasting ? [unasked] : []), ...(last ? risksSince(last) : [])] };
+}
+
+/** Asks the fleet, and lists what endangers the key or stops backups. It is for commands that make no backup. */
+export async function findRisks(session: Session): Promise<readonly string[]> {
+  const { refusal, risks } = await checkKey(session);
+  return refusal === undefined ? risks : [refusal.message, ...risks];
+}
+
+/** Lists the risks that the last reading shows. It sends no request. */
+export async function knownRisks(session: Session): Promise<readonly string[]> {
+  const ofAccount = risksIn(await alertsOf(session), await session.account.lastReading());
+  return [...ofAccount, ...(await lostVeto(session))];
 }
 
 /** Tells whether the alert is about a rotation that must still replace the key in use. */
@@ -93,8 +107,8 @@ async function migratedKey(
     return !reading || (reading.methods.length > 0 && reading.rotation === 'none')
       ? keyInProfile(session)
       : undefined;
-  const header = recipientsIn(used);
-  if (reading !== undefined || used.status !== 'active' || used.isExposed || header?.fleet === undefined)
+  const { records, ...header } = recipientsIn(used) ?? {};
+  if (reading !== undefined || used.status !== 'active' || used.isExposed || !('fleet' in header))
     return undefined;
   return { header: header as Deposit, recordKey: recordKeyIn(used) };
 }
@@ -109,9 +123,9 @@ async function refuse(
   failure: HoldfastError | undefined,
 ): Promise<KeyCheck> {
   const hasKey =
-    hasOwnerKey(account.state) || (await usedKey(account)) !== undefined || profile.backup !== undefined;
+    isOwnersDevice(account.state) || (await usedKey(account)) !== undefined || profile.backup !== undefined;
   const urgentBeside = (cause?: Alert) =>
-    alerts.filter((alert) => alert.isUrgent && alert !== cause).map(describeAlert);
+    alerts.filter((alert) => isUrgentRisk(alert) && alert !== cause).map(describeAlert);
   if (!hasKey) return { refusal: failure, risks: urgentBeside() };
   const stops = (alert: Alert): boolean => alert.kind !== 'unfinished-rotation' || isKeyLost(alert);
   for (const [kind, code] of REFUSALS) {
@@ -122,10 +136,13 @@ async function refuse(
   return { refusal: failure ?? new HoldfastError('superseded', NEEDS_ADOPTING), risks: urgentBeside() };
 }
 
-/** Lists every urgent alert, and what else will lose the key. This device's own reset ends the key of this backup too. */
+/** A reminder can be urgent too, but no scheduled job fails for it. */
+const isUrgentRisk = ({ isUrgent, kind }: Alert): boolean => isUrgent && kind !== 'passcode-reminder';
+
+/** Lists the urgent alerts, and what else will lose the key. This device's own reset ends the key of this backup too. */
 function risksIn(alerts: readonly Alert[], reading: AccountReading | undefined): readonly string[] {
   const isRisk = (alert: Alert): boolean =>
-    alert.isUrgent ||
+    isUrgentRisk(alert) ||
     alert.kind === 'fleet-retiring' ||
     (alert.kind === 'pending-change' && !isContactRequest(alert));
   const risks = alerts.filter(isRisk).map(describeAlert);

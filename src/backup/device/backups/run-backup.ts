@@ -62,6 +62,7 @@ export async function runBackup(
   const { storage, into, root, place, author, previous, packing, bytes } = plan;
   await removeAbandonedVersions(home, place, storage);
   if (!isHybrid(header.recipient) && !x25519) progress.log(OUTDATED);
+  if (recordKey === undefined) progress.log(withoutRecord('fleet' in header));
   progress.log(`encrypting ${folder}`);
   progress.bytes(0);
   let markFinished = (): void => undefined;
@@ -94,6 +95,10 @@ export async function runBackup(
   if (pruned.onlyHidden) progress.log(VERSIONED);
   return { ...written, header, ...pruned, missing: missing(previous[0]?.record?.subfolders ?? []), risks };
 }
+
+/** A device that release 0.1 set up has no key for records, until the person next gives it the backup key. */
+const withoutRecord = (isInFleet: boolean): string =>
+  `warning: this backup gets no record, so only --version restores it. To mend that for later ones, run: holdfast ${isInFleet ? 'key --adopt' : 'key64 enter'}`;
 
 /** Says how to make room, because each backup stays until the person removes it. */
 function explainFullStorage(error: unknown, target: string): never {

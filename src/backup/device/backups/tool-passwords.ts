@@ -99,16 +99,15 @@ interface KeptToolsKeys {
   readonly isSuperseded: boolean;
 }
 
-/** Lists the tools keys that this device keeps. If it keeps any, it asks the fleet, and warns of what endangers the key. */
+/** Lists the tools keys that this device keeps. If it keeps any, it asks the fleet whether they are current. */
 async function keptToolsKeys(session: Session): Promise<KeptToolsKeys> {
-  const { account, home, profile, log } = session;
+  const { account, home, profile } = session;
   const all = [
     ...((await home.kept())?.tools ?? []).map(({ owner, key }) => ({ owner, key: decodeKey(key) })),
     ...(await keysAtHand(account)).map((key) => ({ owner: ownerNameOf(key), key: toolsKeyOf(key) })),
   ];
-  const { refusal, risks = [] } = all.length > 0 ? await checkKey(session) : {};
+  const { refusal } = all.length > 0 ? await checkKey(session) : {};
   const isSuperseded = refusal !== undefined && ['superseded', 'not-found'].includes(refusal.code);
-  for (const risk of refusal && !isSuperseded ? [refusal.message, ...risks] : risks) log(`warning: ${risk}`);
   const used = (await usedKey(account))?.owner ?? (profile.backup && oldOwnerIn(profile));
   const earlier = distinct(all.filter(({ owner }) => owner !== used).map(({ key }) => key));
   return { own: all.find(({ owner }) => owner === used)?.key, earlier, isSuperseded };

@@ -12,6 +12,7 @@ export type Place =
   | 'ask-contacts'
   | 'back-up'
   | 'lost-device'
+  | 'reminder'
   | 'restore'
   | 'account'
   | `change/${string}`;

@@ -7,6 +7,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { AccountAlert } from '#client';
 import type { Tone } from '#platform/web-ui';
+import { mayAskForPasscode } from '../../device/account/reminder.ts';
 import { now } from '../clock.ts';
 import { resetHandle, unsavedContact } from '../notes.ts';
 import { errorOfProblem, requireDone } from '../results.ts';
@@ -36,6 +37,10 @@ const LINKS: Readonly<Partial<Record<AccountAlert['kind'], readonly Link[]>>> = 
 };
 
 function linksOf(alert: AccountAlert): readonly Link[] {
+  if (alert.kind === 'passcode-reminder')
+    return [
+      mayAskForPasscode(alert) ? [texts.reminder.check, 'reminder'] : [strings.choose, 'change/passcode'],
+    ];
   const mayRotate = alert.actions.includes('reportLostDevice') || alert.kind === 'key-given-out';
   if (alert.kind !== 'pending-change' || !alert.isOwn)
     return LINKS[alert.kind] ?? (mayRotate ? [[texts.lost.title, 'lost-device']] : []);

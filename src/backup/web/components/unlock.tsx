@@ -19,8 +19,8 @@ type Field = keyof typeof strings.label;
 export interface Unlocked {
   /** The passcode, if the user typed it. */
   readonly passcode: string | undefined;
-  /** Whether the user gave a printed key that the account has not confirmed. It may be mistyped. */
-  readonly isUnconfirmed: boolean;
+  /** The printed key that the user gave, if the account has not confirmed it. It may be mistyped. */
+  readonly unconfirmedKey: string | undefined;
   /** How many pending requests the unlock has cancelled. */
   readonly cancelled: number;
 }
@@ -71,7 +71,7 @@ export function Unlock({
     if (isDone || (takesEarlierKey && (result.kind === 'earlier-key' || isUnconfirmed)))
       return onUnlocked({
         passcode: 'passcode' in method ? method.passcode : undefined,
-        isUnconfirmed,
+        unconfirmedKey: isUnconfirmed ? method.key : undefined,
         cancelled: isDone ? (result.cancelled ?? 0) : 0,
       });
     if (result.kind === 'wait' && account.state.retryAtMs !== undefined) return;

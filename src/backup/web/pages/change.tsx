@@ -9,13 +9,13 @@ import { Failure, UserError, useTask } from '../components/task.tsx';
 import { Unlock } from '../components/unlock.tsx';
 import { requireDone } from '../results.ts';
 import { texts } from '../texts.ts';
-import { isUnlocked } from '../use-account.ts';
+import { isUnlocked, mayBeForgotten } from '../use-account.ts';
 import { AddPasskey } from './add-passkey.tsx';
 import { ChoosePasscode } from './choose-passcode.tsx';
 import { Contacts } from './contacts.tsx';
 import { Move } from './move.tsx';
 import { Overview } from './overview.tsx';
-import { PrintedKey } from './printed-key.tsx';
+import { PrintedKey, type Sheet, sheetFor } from './printed-key.tsx';
 import { WriteDownCode } from './recovery-code.tsx';
 
 type Action = keyof typeof texts.change;
@@ -45,7 +45,7 @@ export function Change({ action, passkey, endsAtOnce = false, wasUnlocked = fals
   const { account, state, reading } = useApp();
   const afterUnlock = action === 'move' || reading?.unmoved === 'passcode' ? 'move' : 'change';
   const [stage, setStage] = useState<Stage>(wasUnlocked ? afterUnlock : 'unlock');
-  const [digits, setDigits] = useState<string>();
+  const [sheet, setSheet] = useState<Sheet>();
   const task = useTask();
   const strings = texts.change[action];
   const finish = () => (endsAtOnce ? onDone() : setStage('done'));
@@ -66,9 +66,9 @@ export function Change({ action, passkey, endsAtOnce = false, wasUnlocked = fals
     if (action !== 'print') return setStage(afterUnlock);
     const key = await account.exportKey();
     if (key === undefined) throw new UserError(account.state.alerts[0]?.message ?? texts.failed.changed);
-    setDigits(key);
+    setSheet(await sheetFor(account, key));
   };
-  if (digits !== undefined) return <PrintedKey digits={digits} onDone={onDone} />;
+  if (sheet !== undefined) return <PrintedKey sheet={sheet} onDone={onDone} />;
   if (stage === 'done' && action === 'delete') {
     return (
       <Page title={texts.deleted.title} lead={texts.deleted.lead} icon="alert" tone="warn">
@@ -104,6 +104,7 @@ export function Change({ action, passkey, endsAtOnce = false, wasUnlocked = fals
           <Unlock
             action={strings.action}
             destroys={action === 'delete'}
+            first={mayBeForgotten(state) ? 'recoveryCode' : undefined}
             onUnlocked={({ cancelled }) => proceed(cancelled)}
           />
         )}

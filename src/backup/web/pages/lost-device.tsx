@@ -6,7 +6,7 @@ import { toHex } from '#protocol/base';
 import { openSavedKey } from '../../device/rotation/pending-keys.ts';
 import { useApp } from '../components/context.ts';
 import { SecretField, useKeypad } from '../components/field.tsx';
-import { Success } from '../components/go.tsx';
+import { Go, Success } from '../components/go.tsx';
 import { NoCode } from '../components/notices.tsx';
 import { Button, Form, Notice, Page, Points } from '../components/page.tsx';
 import { TaskActions, useTask, WrongInput } from '../components/task.tsx';
@@ -181,6 +181,10 @@ function Result({ result, onAgain }: { readonly result: Done; readonly onAgain: 
           </ul>
         </section>
       )}
+      <Notice tone="info">
+        <p>{strings.oldSheet}</p>
+        <Go to="change/print">{strings.print}</Go>
+      </Notice>
       <p class="muted small">{strings.remains}</p>
       <NoCode />
     </Success>

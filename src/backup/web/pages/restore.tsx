@@ -4,7 +4,10 @@
  */
 
 import { useState } from 'preact/hooks';
+import { parseKey } from '#client/internal';
 import type { OpenedBackup } from '../../device/backups/select-version.ts';
+import { findTypo } from '../../device/backups/typo.ts';
+import { isHybrid } from '../../format/header.ts';
 import type { Version } from '../../storage/versions.ts';
 import { FilePicker } from '../components/choose-files.tsx';
 import { useApp } from '../components/context.ts';
@@ -17,7 +20,7 @@ import { Unlock, type Unlocked } from '../components/unlock.tsx';
 import { versionsIn } from '../files/backup-source.ts';
 import type { ChosenFile } from '../files/chosen.ts';
 import { chooseFolder, hasFolders } from '../files/folders.ts';
-import { selectWith } from '../files/keys.ts';
+import { secretOf, selectWith } from '../files/keys.ts';
 import { archiveBytes, type Restored, restoreBackup } from '../files/restore-backup.ts';
 import { texts } from '../texts.ts';
 import { isUnlocked } from '../use-account.ts';
@@ -57,9 +60,9 @@ export function Restore() {
   if (backup !== undefined) return <RestoreFiles backup={backup} onOther={() => setBackup(undefined)} />;
   if (locked !== undefined) {
     const { versions, otherKey } = locked;
-    const unlocked = async ({ isUnconfirmed }: Unlocked) => {
+    const unlocked = async ({ unconfirmedKey }: Unlocked) => {
       if (await open(versions)) return;
-      if (isUnconfirmed) throw new WrongInput(strings.wrongKey);
+      if (unconfirmedKey !== undefined) throw new WrongInput(await explainWrongKey(versions, unconfirmedKey));
       askForPrintedKey(versions);
     };
     return (
@@ -99,6 +102,17 @@ export function Restore() {
       )}
     </Page>
   );
+}
+
+/** Tells a mistyped key from another one by the backups' headers. An archive alone has none. */
+async function explainWrongKey(versions: readonly Version[], typed: string): Promise<string> {
+  const recipients = versions.flatMap(({ header }) => header?.recipient ?? []);
+  const [newest] = recipients;
+  if (newest === undefined) return strings.wrongKey.unknown;
+  const group = await findTypo(secretOf(parseKey(typed)), recipients);
+  if (group !== undefined) return strings.wrongKey.mistyped(group);
+  // A sheet names each key by its hybrid recipient.
+  return isHybrid(newest) ? strings.wrongKey.other(newest) : strings.wrongKey.unknown;
 }
 
 /** Uses the backups' headers, which name the account. An archive alone has none. */

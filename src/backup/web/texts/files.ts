@@ -1,5 +1,5 @@
 /** The texts of backing up and restoring, a part of texts.ts. */
-import { describeSeconds } from '../../device/format.ts';
+import { describeSeconds, shortRecipient } from '../../device/format.ts';
 import { counted, filesAndSize, size, time } from './format.ts';
 
 export const fileTexts = {
@@ -63,7 +63,14 @@ export const fileTexts = {
       unknown:
         'Your key does not open this backup. If it belongs to an earlier key, the printed key of that time opens it. Otherwise it is damaged, or not yours.',
     },
-    wrongKey: 'This key does not open this backup. Check it for typing errors.',
+    /** Why a printed key opens none of them. */
+    wrongKey: {
+      mistyped: (group: number) => `This key is mistyped. Compare its group ${group} with your paper.`,
+      other: (recipient: string) =>
+        `This is another key, unless several characters are wrong. This backup needs the key named ${shortRecipient(recipient)}. Look for it among the earlier keys on your sheet.`,
+      unknown:
+        'This key does not open this backup. Check it for typing errors, and try the earlier keys on your sheet.',
+    },
     other: 'Choose another',
     noBackup: (name: string) => `${name} is not a backup.`,
   },

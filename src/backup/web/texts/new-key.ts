@@ -58,6 +58,8 @@ const lost = {
   resumedLead: 'No further key was made. If you have lost another device since then, replace it again.',
   again: 'Replace my key again',
   ended: 'These no longer work',
+  oldSheet: 'If you have printed your key, that sheet is out of date: it opens no later backup.',
+  print: 'Print the new key',
   remains: 'Whoever has the lost device may still read the backups made so far.',
   finish: 'Finish it',
 };
