@@ -141,7 +141,9 @@ it('after a rotation the new passcode opens all backups, devices with the old ke
   expect(await restore(desktop, 'ada', {})).toEqual({ letter: 'third', isEarlier: true });
   for (let i = 0; i < 6; i += 1) expect((await spare.run(['rotate', '--yes'], BOTH)).code).not.toBe(0);
   expect(await spare.json(['status'])).toMatchObject({ guessesLeft: 1 });
-  await spare.json(['check', usb('ada'), '--version', version], { passcode: THIRD_PIN });
+  // The failed rotations on this device leave its key reported as lost.
+  const checked = await spare.run(['check', usb('ada'), '--version', version], { passcode: THIRD_PIN });
+  expect(checked).toMatchObject({ code: 10, out: expect.stringContaining('would restore') });
 });
 
 async function useUpGuesses(thief: Device): Promise<void> {
