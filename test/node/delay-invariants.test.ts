@@ -8,9 +8,11 @@ import { expect, test } from 'vitest';
 import { tenants } from '../../src/node/core/config/tenants.ts';
 import { Driver } from '../../src/node/core/member/driver.ts';
 import { dueTask } from '../../src/node/core/tasks/due.ts';
+import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import { DAY_MS, HOUR_MS } from '../../src/protocol/base/durations.ts';
 import * as v from '../../src/protocol/exports/schema.ts';
-import { afterCount } from '../../src/protocol/quorum/counters.ts';
+import { afterCount, NEW_COUNTERS } from '../../src/protocol/quorum/counters.ts';
+import { perform } from '../../src/protocol/quorum/effects.ts';
 import { learn } from '../../src/protocol/quorum/member/catch-up.ts';
 import { SAVE_PROGRESS_MS } from '../../src/protocol/quorum/member/cooling-off.ts';
 import { handleRequest } from '../../src/protocol/quorum/member/handler.ts';
@@ -163,6 +165,18 @@ class Scenario {
     this.#creditedMs = 0;
   }
 
+  async countGuessInOtherSlot(): Promise<void> {
+    const counters = { ...NEW_COUNTERS, voted: 1, active: 1, tried: 1 };
+    await this.#driver.run([NO_ID], () => perform('commit', { slot: NO_ID, counters }));
+  }
+
+  /** Removes the saved progress from the row, as release 0.9 stored it, and lets the token lose its counters. */
+  async loseProgressAndCounters(): Promise<void> {
+    const { guessDelay: _, ...record } = await this.record();
+    await this.#node.store.save(this.#slot, record);
+    this.#node.loseCounters();
+  }
+
   async readmit(): Promise<void> {
     await this.#node.body.token.counters.readmit(++this.#readmission, false);
     for (const { counters } of this.#node.others)
@@ -263,4 +277,24 @@ test('the due task leaves a slot alone once its delays are over, and the progres
   expect(await scenario.nextDueMs()).toBeUndefined();
   scenario.reboot();
   expect(await scenario.guess()).toBe(0);
+});
+
+test('a guess in another slot does not shorten the delays of skipped numbers', async () => {
+  await using scenario = await Scenario.begin();
+  await scenario.pass(3 * DAY_MS);
+  await scenario.readmit();
+  await scenario.guess();
+  await scenario.pass(DAY_MS + HOUR_MS);
+  await scenario.countGuessInOtherSlot();
+  scenario.othersVote(9);
+  expect(await scenario.ask(10)).toBe(DAY_MS - HOUR_MS);
+});
+
+test('a delay begins when the token gets a lost count back, however old the process is', async () => {
+  await using scenario = await Scenario.begin();
+  await scenario.guessUpTo(7);
+  scenario.restart();
+  await scenario.pass(DAY_MS);
+  await scenario.loseProgressAndCounters();
+  expect(await scenario.ask(8)).toBe(DAY_MS);
 });

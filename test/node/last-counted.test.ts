@@ -43,3 +43,12 @@ test('the time of a guess is forgotten after the longest delay, and the guess is
   expect(last.sinceMs(SLOT)).toBeGreaterThan(60_000);
   expect(last.sinceMs(other)).toBe(0);
 });
+
+test('a forgotten guess is never reported as older than it is', () => {
+  const { time, last } = counted();
+  time.ms += 500_000;
+  last.note(SLOT, at(1, 0), at(1, 1));
+  time.ms += 60_001;
+  last.note('ab'.repeat(32) as Id, at(1, 0), at(1, 1));
+  expect(last.sinceMs(SLOT)).toBe(60_001);
+});

@@ -310,6 +310,20 @@ describe('when the record of the active registration is lost, a member', () => {
 });
 
 describe('a member', () => {
+  it("lets open votes block the deletion of a key's last method while the passcode's record is lost", () => {
+    const [method, voted] = PASSKEYS as [RecoveryMethodId, RecoveryMethodId];
+    const code = bench.deal(1, false, { method: RECOVERY_CODE });
+    const passkey = bench.deal(1, false, { by: 'second key', method, credential: CREDENTIAL });
+    bench.activateEverywhere(first);
+    for (const deal of [code, passkey]) bench.activateEverywhere(deal, bench.replacing(deal, first));
+    a.counters.set(bench.deal(1, true, { method: voted }).registration.slot, { ...NEW_COUNTERS, voted: 1 });
+    a.records.delete(first.registration.slot);
+    const deletion = bench.deal(2, true, { method: RECOVERY_CODE });
+    expect(a.handle(bench.register(deletion), 2)).toMatchObject({ refused: 'cooling-off' });
+    bench.pass(90_000);
+    expect(a.handle(bench.register(deletion), 2)).toMatchObject({ refused: 'not-allowed' });
+  });
+
   it('votes for the registration that the client signed for', () => {
     const ask = { ...bench.register(first), registration: bench.deal(1).registration };
     expect(() => a.handle(ask as Parameters<typeof a.handle>[0])).toThrow(refused('malformed'));

@@ -319,6 +319,20 @@ it('a readmission lifts the guess delay only if it has left exactly three guesse
   expect(waitAfterRaise(0, 3)).toBe(5000);
 });
 
+it('the saved progress of a delay counts only for the generation and the guess that the token holds', () => {
+  bench.guessDelaysMs = [5000];
+  const { slot } = deal.registration;
+  a.counters.set(slot, { ...a.counters.get(slot)!, tried: 1 });
+  const waitMsWith = (generation: number, tried: number): number => {
+    const waited = { passedMs: 2000, noted: bench.now };
+    a.records.set(slot, { ...recordOf(a), guessDelay: { generation, tried, waited } });
+    const query = { ...deal.registration, generation: 0, digest: NO_ID };
+    const reply = a.handle({ op: 'wait', ...bench.request('wait', query, 0, NO_ID) });
+    return decodeMessage('node/wait', accepted(reply).bytes).waitMs;
+  };
+  expect([waitMsWith(1, 1), waitMsWith(2, 1), waitMsWith(1, 2)]).toEqual([3000, 5000, 5000]);
+});
+
 it('a tenant at its account limit cannot create another account, but can add recovery methods to existing ones', () => {
   bench.accountsMax = 1;
   const code = bench.deal(1, false, { method: RECOVERY_CODE });

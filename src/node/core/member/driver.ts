@@ -51,6 +51,8 @@ import { SlotLocks } from './slot-locks.ts';
 import { storedRegistrations } from './stored-registration.ts';
 
 const RESCHEDULED_MAX = 10_000;
+/** A member that skips numbers waits for the sum of their delays. Four of the longest cover all default delays. */
+const DELAYS_REMEMBERED = 4;
 
 /** The counters that one machine has seen, by slot. */
 type CountersRead = Map<Id, Counters>;
@@ -103,7 +105,7 @@ export class Driver {
     this.missing = new MissingRecords(dependencies, () => this.isHealing);
     this.#registration = storedRegistrations(dependencies);
     this.#counted = new LastCounted(
-      Math.max(dependencies.lockDelayMs, ...dependencies.rulesOf().guessDelaysMs),
+      DELAYS_REMEMBERED * Math.max(dependencies.lockDelayMs, ...dependencies.rulesOf().guessDelaysMs),
       dependencies.monotonicMs,
     );
     this.#rateLimit = new DeviceRateLimit(dependencies.monotonicMs ?? (() => performance.now()));

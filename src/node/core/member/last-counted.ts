@@ -12,20 +12,21 @@ const UNCERTAIN_MAX = 65_536;
 export class LastCounted {
   readonly #keptMs: number;
   readonly #clock: () => number;
-  readonly #beganMs: number;
+  /** No guess that is missing from `#atMs` was counted after this time. */
+  #forgottenUpToMs: number;
   /** Ordered by time, the oldest first. Holds only slots with unconfirmed guesses. */
   readonly #atMs = new Map<Id, number>();
   /** For each slot whose last commit failed: the counters before that commit. */
   readonly #uncertain = new LruCache<Id, Counters>(UNCERTAIN_MAX);
 
   /**
-   * @param keptMs the longest time that anybody asks about
+   * @param keptMs how long the time of a guess is remembered
    * @param clock a monotonic clock, in milliseconds
    */
   constructor(keptMs: number, clock = () => performance.now()) {
     this.#keptMs = keptMs;
     this.#clock = clock;
-    this.#beganMs = clock();
+    this.#forgottenUpToMs = clock();
   }
 
   note(slot: Id, before: Counters | undefined, after: Counters): void {
@@ -39,6 +40,7 @@ export class LastCounted {
     for (const [oldest, atMs] of this.#atMs) {
       if (now - atMs <= this.#keptMs) break;
       this.#atMs.delete(oldest);
+      this.#forgottenUpToMs = atMs;
     }
   }
 
@@ -59,6 +61,6 @@ export class LastCounted {
 
   /** A lower bound on the milliseconds since the last counted guess. */
   sinceMs(slot: Id): number {
-    return this.#clock() - (this.#atMs.get(slot) ?? this.#beganMs);
+    return this.#clock() - (this.#atMs.get(slot) ?? this.#forgottenUpToMs);
   }
 }
