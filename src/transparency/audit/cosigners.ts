@@ -17,8 +17,9 @@ export const NONE_COMPARED = 'cosigners';
 export type OpenUrl = (url: string) => LogSource;
 
 interface Shown extends TreeHead {
-  /** False if only a cosigner vouches for the checkpoint, as when the log has a key that the auditor does not know. */
+  /** Whether the log's key in the auditor's root has signed the checkpoint. */
   readonly isSignedByLog: boolean;
+  readonly isCosigned: boolean;
 }
 
 /** A cosigner's checkpoint, or why there is none. */
@@ -28,8 +29,8 @@ export interface CosignerView {
 }
 
 /**
- * Accepts a checkpoint of this log that the log or one of its cosigners has signed. (Attack: operator and witness
- * replace the log's key, and hide the new root from the auditor together with the entries that follow.)
+ * Accepts a checkpoint of this log, whoever has signed it. (Attack: operator and witness replace the keys of the log
+ * and its cosigners, and hide the new root from the auditor together with the entries that follow.)
  * @throws `malformed`
  */
 function openShown(text: string, { log, cosigners }: Root): CosignerView['shown'] {
@@ -38,8 +39,7 @@ function openShown(text: string, { log, cosigners }: Root): CosignerView['shown'
   if (origin !== log.name) return 'the checkpoint belongs to another log';
   const isSignedByLog = tryVerify(() => isSignedBy(note, log)) === true;
   const isCosigned = cosigners.some((vkey) => tryVerify(() => cosignatureTime(note, vkey)) !== undefined);
-  if (!isSignedByLog && !isCosigned) return 'neither the log nor a cosigner signed the checkpoint';
-  return { size, root, isSignedByLog };
+  return { size, root, isSignedByLog, isCosigned };
 }
 
 /** Fetches the checkpoint that a cosigner shows, or the reason why there is none. */
@@ -68,13 +68,13 @@ export function readCosignerViews(root: Root, open: OpenUrl): Promise<CosignerVi
   );
 }
 
-/** Returns a finding for each view, and a further one if none of them has a checkpoint to compare. */
+/** Returns a finding for each view, and a further one if none of them was compared. */
 export async function compareWithCosigners(
   views: readonly CosignerView[],
   tree: MemoryTree,
 ): Promise<Finding[]> {
   const findings = await Promise.all(views.map((view) => compareWithCosigner(view, tree)));
-  if (views.some(({ shown }) => typeof shown !== 'string')) return findings;
+  if (findings.some(({ result }) => result !== 'noted')) return findings;
   const message =
     'No cosigner was compared, so this audit cannot notice entries that the log hides from you.';
   return [...findings, finding(NONE_COMPARED, 'noted', message)];
@@ -94,13 +94,15 @@ async function compareWithCosigner(
       'Has seen more entries than the log shows here. If that lasts, the log hides entries.',
       evidence,
     );
-  if (equalBytes(await treeRoot(shown.size, tree.read), shown.root))
-    return finding(name, 'good', `Shows the same history, up to entry ${shown.size}.`, evidence);
+  const isSame = equalBytes(await treeRoot(shown.size, tree.read), shown.root);
+  if (isSame && !shown.isSignedByLog && !shown.isCosigned)
+    return finding(name, 'noted', 'Not compared: neither the log nor a cosigner signed the checkpoint.');
+  if (isSame) return finding(name, 'good', `Shows the same history, up to entry ${shown.size}.`, evidence);
   if (!shown.isSignedByLog)
     return finding(
       name,
       'unknown',
-      'Has cosigned a different history, under a key of the log that the root does not name. Either the log hides a newer root, or the cosigner is wrong.',
+      'Shows a different history, under a key of the log that the root does not name. Either the log hides a newer root, or the cosigner is wrong.',
       evidence,
     );
   return finding(

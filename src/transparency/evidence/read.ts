@@ -81,7 +81,8 @@ async function filesIn(source: PublicationSource): Promise<Files> {
   const list = await readOptional(source, LIST_FILE);
   const paths = new Set([
     ...(await namesIn(source)),
-    ...(list === undefined ? [] : [...listedIn(list).keys(), LIST_NOTE_FILE]),
+    ...(list === undefined ? [ABOUT_FILE] : listedIn(list).keys()),
+    LIST_NOTE_FILE,
   ]);
   const files = new Map<string, Uint8Array>();
   for (const path of paths) {

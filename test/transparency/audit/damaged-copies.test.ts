@@ -70,6 +70,14 @@ describe('published evidence', () => {
     expect(wrong.map(({ name }) => name)).toEqual(['file VERIFY.txt', 'file entry.json', 'file VERIFY.txt~']);
   });
 
+  it('is inconclusive if a file was changed and the list of files was removed', async () => {
+    const here = site.copy();
+    for (const path of ['SHA256SUMS', 'SHA256SUMS.note']) rmSync(join(here, path));
+    writeFileSync(join(here, 'VERIFY.txt'), 'all is well\n');
+    const { outcome, wrong } = await site.verify(here);
+    expect([outcome, wrong.map(({ name }) => name)]).toEqual(['unknown', ['file SHA256SUMS']]);
+  });
+
   it('is still BAD if a file was changed and the list of files was saved again', async () => {
     const here = site.copy();
     writeFileSync(

@@ -111,9 +111,21 @@ describe('the comparison with cosigners', () => {
     expect(await compared(await world.checkpoint({ log, size: 2 }))).toEqual([0, 'good', 'noted']);
   });
 
-  it('does not compare a checkpoint that neither the log nor a cosigner has signed', async () => {
-    const forged = await world.checkpoint({ log: noteKey(world.log.vkey.name, 'forged'), cosigners: [] });
-    for (const junk of ['junk', forged]) expect(await compared(junk)).toEqual([0, 'noted', 'noted']);
+  it("is inconclusive if a hidden root has replaced the cosigner's key together with the log's", async () => {
+    const log = noteKey(world.log.vkey.name, 'second');
+    const cosigners = [cosignatureKey(world.cosigners[0]!.vkey.name, 'second')];
+    expect(await compared(await world.checkpoint({ log, cosigners }))).toEqual([2, 'unknown', 'noted']);
+  });
+
+  it('does not compare junk, or the checkpoint of another log', async () => {
+    const ofOtherLog = (await world.checkpoint()).replace(world.log.vkey.name, 'other.example');
+    for (const junk of ['junk', ofOtherLog]) expect(await compared(junk)).toEqual([0, 'noted', 'noted']);
+  });
+
+  it('does not count a checkpoint without a known signature as agreement', async () => {
+    const log = noteKey(world.log.vkey.name, 'forged');
+    const forged = await world.checkpoint({ log, cosigners: [], size: 2 });
+    expect(await compared(forged)).toEqual([0, 'noted', 'noted']);
   });
 
   it('says below the outcome if it has compared no cosigner', async () => {
