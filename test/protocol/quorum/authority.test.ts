@@ -320,7 +320,7 @@ describe('a member', () => {
     a.records.delete(first.registration.slot);
     const deletion = bench.deal(2, true, { method: RECOVERY_CODE });
     expect(a.handle(bench.register(deletion), 2)).toMatchObject({ refused: 'cooling-off' });
-    bench.pass(90_000);
+    bench.pass(bench.coolingOff.maxSeconds * 1000);
     expect(a.handle(bench.register(deletion), 2)).toMatchObject({ refused: 'not-allowed' });
   });
 
