@@ -1,6 +1,7 @@
 /** Lets the open `Backups` objects of an account take part in signing out, and in turning backups off. */
 import type { ConfirmOptions } from './options.ts';
 import type { ActionResult } from './results.ts';
+import type { AccountRunner } from './runner.ts';
 
 /** The part of a `Backups` object that the account uses. */
 export interface OpenFolder {
@@ -10,8 +11,28 @@ export interface OpenFolder {
   afterTurnOff(): Promise<void>;
 }
 
+/** Identifies a folder by the last part of its path, because iOS changes the rest at each update of the app. */
+const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
+
+const UNCHECKED =
+  'The latest changes on this device may have no backup. If you sign out now, all that is only on this device is lost for good.';
+
 export class OpenBackups {
   readonly all = new Set<OpenFolder>();
+  readonly #account: Pick<AccountRunner, 'peek' | 'inTurn'>;
+
+  constructor(account: Pick<AccountRunner, 'peek' | 'inTurn'>) {
+    this.#account = account;
+  }
+
+  /** Notes that this device has data in a folder, for a sign-out in a process that has not opened it. */
+  async noteInUse(path: string, signal: AbortSignal | undefined): Promise<void> {
+    if ((await this.#account.peek()).notes.folders?.includes(nameOf(path))) return;
+    await this.#account.inTurn(
+      (device) => device.note({ folders: [...new Set(device.notes.folders).add(nameOf(path))] }),
+      signal,
+    );
+  }
 
   /** The newest `Backups` object of each folder. An older one may belong to a task that closed its database. */
   get #newest(): Iterable<OpenFolder> {
@@ -24,7 +45,16 @@ export class OpenBackups {
       const question = await folder.beforeSignOut(options);
       if (question !== undefined) return question;
     }
-    return undefined;
+    const { accept = [] } = options;
+    if (accept.includes('unsaved-data') || !(await this.#hasUnopened())) return undefined;
+    return { kind: 'confirm', losses: [...accept, 'unsaved-data'], message: UNCHECKED };
+  }
+
+  async #hasUnopened(): Promise<boolean> {
+    // Ignore a failure, which the sign-out itself reports.
+    const device = await this.#account.peek().catch(() => undefined);
+    const open = [...this.all].map(({ path }) => nameOf(path));
+    return device?.notes.folders?.some((name) => !open.includes(name)) ?? false;
   }
 
   /** If `result` is `done`, tells each backup storage that backups are off. @returns `result`, unchanged */

@@ -24,6 +24,8 @@ export type DataLoss =
   | 'backed-up-data'
   /** The backups that were made with another key, as before a reset. */
   | 'other-key-backups'
+  /** The backups of the devices that the message names, which this device's data was restored from. */
+  | 'other-device-backups'
   /** Data that only the other backups have. A restore uses the backup that the message names first. */
   | 'several-backups'
   /** The privacy of another account's data, which would be included in this account's backups. */

@@ -46,7 +46,7 @@ export class AccountRunner {
   readonly clock: () => number;
   readonly person: PersonCheck;
   readonly userId: string;
-  readonly backups = new OpenBackups();
+  readonly backups: OpenBackups = new OpenBackups(this);
   readonly #open: () => Promise<AccountSession>;
   #lastCall: { readonly text: string; readonly name: string } | undefined;
   #session: Promise<AccountSession> | undefined;

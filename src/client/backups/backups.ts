@@ -53,7 +53,7 @@ export class Backups {
     checkOptions(options);
     const folder = platform.locate(options.folder);
     const database = options.database && platform.locate(options.database.path, folder);
-    const layout = new Layout(folder, database, options, platform.isConfined);
+    const layout = new Layout(folder, database, options, platform);
     const owner = digestOfIds([JSON.stringify(BackupAccount.runnerOf(options.account).userId)]);
     this.#setup = { options, platform, layout, owner, store: RecordStore.at(`${layout.own}/record`) };
     this.#runner = new BackupsRunner(this.#setup);
@@ -156,15 +156,18 @@ export class Backups {
   }
 
   /**
-   * Lists each device's backup, so that the person can choose one to restore or to delete. Under an earlier key all
-   * snapshots are listed, because a thief may have made the last ones.
+   * Lists each device's backup, so that the person can choose one to restore or to delete. A device is listed once
+   * for each key. A thief may have made its last backup under an earlier key, so offer the days of `list` too.
    * @returns the current key's backups, newest data first, and then those of earlier keys
    * @throws `unreachable`; `superseded` if there may be newer ones under a later key
    * @example
    * for (const { device, changedAtMs, bytes } of await backups.devices()) console.log(device, changedAtMs, bytes);
    */
   async devices(options: CallOptions = {}): Promise<readonly SnapshotInfo[]> {
-    return (await listBackups(this.#readingContext(options))).map(({ info }) => info);
+    const context = this.#readingContext(options);
+    // Without the record, only the mark of this device's own backup is missing.
+    await this.#runner.load().catch(() => undefined);
+    return (await listBackups(context)).map(({ info }) => info);
   }
 
   /**

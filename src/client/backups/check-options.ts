@@ -58,6 +58,12 @@ export function checkOptions(options: BackupsOptions): void {
     Array.isArray(exclude) && exclude.every(isPattern),
     '"exclude" as a list of relative paths with "/" between their parts, and without "." or "**"',
   );
+  // Refuse the syntax of `.gitignore` and of shells. Read as letters, `['*', '!media']` would leave out every file.
+  const unsupported = exclude.find((pattern) => /[!?[{]/.test(pattern));
+  demand(
+    unsupported === undefined,
+    `"exclude" without "!", "?", "[" and "{", because "*" is its only wildcard: ${JSON.stringify(unsupported)}`,
+  );
   demand(
     Array.isArray(followLinks) && followLinks.every(isPattern),
     '"followLinks" as a list of relative paths with "/" between their parts',

@@ -73,7 +73,8 @@ export class BackupsContext implements BackupsSetup {
     this.control = { signal };
     this.progress = new Progress((progress) => onProgress?.(progress));
     this.files = platform.files(signal);
-    this.database = database && new Database(database, layout, { files: this.files, signal, pausesMs });
+    this.database =
+      database && new Database(database, layout, { files: this.files, signal, pausesMs, owner });
     this.clock = BackupAccount.runnerOf(account).clock;
   }
 
@@ -115,6 +116,11 @@ export class BackupsContext implements BackupsSetup {
     const names = this.record.deleted;
     if (this.#deleted.names !== names) this.#deleted = { names, matches: matcherOf(names) };
     return this.#deleted.matches(name);
+  }
+
+  /** Tells the account that the folder has data, which a sign-out must then back up. */
+  noteInUse(): Promise<void> {
+    return BackupAccount.runnerOf(this.account).backups.noteInUse(this.layout.folder, this.control.signal);
   }
 
   /** Refreshes the account if that is due. @returns the current key first, if `hasCurrent` */

@@ -38,6 +38,8 @@ export interface DatabaseKey {
   set(key: string): unknown;
 }
 
+export const KEEP_DAYS = 30;
+
 /** Options of `openBackups`. */
 export interface BackupsOptions extends Pick<HistoryOptions, 'device' | 'retryDelaysMs'> {
   /** The account that keeps the backup key. */
@@ -53,11 +55,12 @@ export interface BackupsOptions extends Pick<HistoryOptions, 'device' | 'retryDe
   /**
    * The files and folders that are neither backed up nor restored, by their paths in `folder`. In a part of a path,
    * `*` stands for any text. A pattern that begins with `*` applies in all folders: `['cache', '*.tmp']`.
+   * A pattern must not contain `!`, `?`, `[` or `{`.
    */
   readonly exclude?: readonly string[] | undefined;
   /** The paths in `folder` that may be links to folders, such as `['media']`. No other link is followed. */
   readonly followLinks?: readonly string[] | undefined;
-  /** For how many days each device's earlier backups are kept. Default: 30. */
+  /** For how many days this device's earlier backups are kept. Default: 30. */
   readonly keepDays?: number | undefined;
   /** Your app's version, in up to 100 characters. It is listed with each snapshot. */
   readonly appVersion?: string | undefined;

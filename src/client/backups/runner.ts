@@ -40,6 +40,7 @@ export class BackupsRunner implements OpenFolder {
     this.path = setup.layout.folder;
     this.account = BackupAccount.runnerOf(setup.options.account);
     this.publisher = new BackupsPublisher(setup, this.account.clock);
+    if (setup.options.account.state.screen === 'signed-out') return;
     this.account.publisher.watchers.set(this, () => void inBackground(this.#followAccount()));
     this.account.backups.all.add(this);
   }
@@ -145,7 +146,11 @@ export class BackupsRunner implements OpenFolder {
    */
   async #followAccount(): Promise<void> {
     const { screen, canBackUp, isBusy } = this.#setup.options.account.state;
-    if (screen === 'signed-out') return this.#setup.store.forget();
+    if (screen === 'signed-out') {
+      // Forget the record only once, because the next account object may use the same folder.
+      this.release();
+      return this.#setup.store.forget();
+    }
     const key = canBackUp && !isBusy ? await this.account.keyForBackups() : undefined;
     if (key === undefined) return;
     const context = await this.load();

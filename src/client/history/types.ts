@@ -201,6 +201,10 @@ export interface SnapshotInfo {
   readonly isRival?: boolean;
   /** Set for data that a restore replaced. It does not count as a device's backup, and expires after 30 days. */
   readonly isReplaced?: boolean;
+  /** Set if its device has had no row and no file since its first backup. */
+  readonly isEmpty?: boolean;
+  /** Set by `Backups.devices` for the last backup that this device has made. */
+  readonly isThisDevice?: boolean;
   /** True if the database had damaged pages when it was backed up. */
   readonly isCorrupt?: boolean;
   /** Set if it is a partial backup of `Backups`: how many files and folders it has skipped. */
@@ -209,6 +213,8 @@ export interface SnapshotInfo {
   readonly mayBeReplaced?: boolean;
   /** The version of the app that made it, if the app has passed one to `openBackups`. */
   readonly appVersion?: string;
+  /** The item that is the app's database, if `Backups` made it. */
+  readonly databaseName?: string;
   /** The device that made it. Absent for release 0.5. */
   readonly device?: string;
   /** The snapshot that it directly descends from, if any. */

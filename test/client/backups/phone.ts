@@ -20,6 +20,7 @@ import {
   type BackupAlert,
   type BackupsOptions,
   memoryStorage,
+  type Query,
 } from '../../../src/client/history.ts';
 import {
   type ActionResult,
@@ -63,6 +64,10 @@ export class Phone {
   onRead: ((path: string) => void) | undefined;
   /** Makes the disk this small. It has only the app's folder, and `otherBytes` of other apps. */
   disk: { totalBytes: number; otherBytes: number } | undefined;
+  /** How far this device's clock is ahead of the fleet's. */
+  clockOffsetMs = 0;
+  /** Whether the app lends a second connection. It takes effect at the next start. */
+  hasReader = false;
   fleetRequests = 0;
   isLentClosed = false;
   /** Whether the person passes the screen lock. */
@@ -106,6 +111,7 @@ export class Phone {
       userId: this.userId,
       ...(this.login && { login: this.login }),
       patienceMs: 200,
+      clock: () => fleet.nowMs + this.clockOffsetMs,
       verifyPerson: this.hasScreenLock ? verifyPerson : (undefined as never),
       fetch: (...request) => {
         this.fleetRequests += 1;
@@ -124,6 +130,7 @@ export class Phone {
             step(/^(BEGIN|COMMIT|INSERT|VACUUM)/.test(sql));
             return this.database.prepare(sql).all();
           }),
+        ...(this.hasReader && { withReader: (use) => this.#lendReader(use) }),
         whileClosed: async (replace) => {
           this.close();
           this.isLentClosed = true;
@@ -149,6 +156,11 @@ export class Phone {
       files: () => files,
       stateOf: () => ({ state, stateName: 'main', cache: this.#cache }),
     });
+  }
+
+  async #lendReader(use: (query: Query) => Promise<void>): Promise<void> {
+    using reader = new DatabaseSync(this.path, { readOnly: true });
+    await use((sql) => reader.prepare(sql).all());
   }
 
   /**

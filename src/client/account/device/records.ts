@@ -125,6 +125,8 @@ export interface Notes {
   readonly settingUp?: string | undefined;
   /** When `prepareBackup` last gave a key. */
   readonly backedUpAtMs?: number | undefined;
+  /** The names of the folders that `Backups` has backed up or restored on this device. */
+  readonly folders?: readonly string[] | undefined;
   readonly report?: LossReport | undefined;
   readonly givenOut?: string | undefined;
   readonly dismissed?: readonly string[] | undefined;

@@ -62,8 +62,11 @@ async function save(
   await markKey(context, remote);
   await adoptOldNote(context);
   await claimData(context);
-  // Note the backup as interrupted until it ends.
-  if (await hasData(context)) await context.update(({ problem = INTERRUPTED }) => ({ problem }));
+  if (await hasData(context)) {
+    await context.noteInUse();
+    // Note the backup as interrupted until it ends.
+    await context.update(({ problem = INTERRUPTED }) => ({ problem }));
+  }
   const snapshot = async (): Promise<SavedSnapshot> => {
     const saved = await withPreparedData(context, (data) => saveWithinQuota(context, remote, data));
     onSaved(saved);

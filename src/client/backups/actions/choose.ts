@@ -1,3 +1,5 @@
+/** Chooses the snapshot for a restore. It never guesses: among several backups, the person chooses. */
+import { DAY_MS } from '#protocol/base';
 import { markOf } from '../../history/entry.ts';
 import type { BackupsContext } from '../context.ts';
 import { findSource, listBackups, type SnapshotSource } from '../remote/sources.ts';
@@ -13,13 +15,28 @@ export interface RestoreRequest extends Permission {
   readonly wantsIntact?: boolean;
 }
 
-function questionAbout({ info }: SnapshotSource, all: readonly SnapshotSource[]): string {
+/** Tells whether a backup's place in the list says anything: it has data, and a date that can be true. */
+const isPlausible = ({ info }: SnapshotSource, nowMs: number): boolean =>
+  !info.isEmpty && (info.changedAtMs ?? Number.POSITIVE_INFINITY) <= nowMs + DAY_MS;
+
+/** Returns the first backup, unless another is more plausible. Only an empty one gives way to an earlier key. */
+function likeliestOf(backups: readonly SnapshotSource[], nowMs: number): SnapshotSource | undefined {
+  const withData = backups.filter(({ info }) => !info.isEmpty && info.status === 'ok');
+  const [first = backups[0]] = withData;
+  const isRival = (other: SnapshotSource): boolean => other.info.earlierKey === first?.info.earlierKey;
+  return withData.find((other) => isRival(other) && isPlausible(other, nowMs)) ?? first;
+}
+
+function questionAbout({ info }: SnapshotSource, all: readonly SnapshotSource[], nowMs: number): string {
   let question = `Restore ${describeBackup(info)}?`;
   if (info.earlierKey)
-    question += ' It has an earlier key. If that key was stolen, the thief may have made it.';
+    question +=
+      ' It has an earlier key. If that key was stolen, the thief may have made it, and you can choose an earlier day.';
   if (info.isCorrupt) question += ' Some of its data is damaged.';
   question += describeSkipped(info);
-  if (all.some((other) => (other.info.changedAtMs ?? 0) > (info.changedAtMs ?? 0)))
+  if (
+    all.some((other) => isPlausible(other, nowMs) && (other.info.changedAtMs ?? 0) > (info.changedAtMs ?? 0))
+  )
     question += ' Another backup has newer data.';
   if (all.length > 1) question += ` You have ${all.length} backups, and a restore takes only one:`;
   return question + describeBackups(all.map((source) => source.info));
@@ -32,6 +49,7 @@ async function chooseBackup(
   const all = await listBackups(context);
   if (!['on', 'off'].includes(context.account.state.screen)) refuse('no-key', 'Unlock your backups first.');
   const { last, mark, otherBackup, proposed } = context.record;
+  const nowMs = context.clock();
   const isOwn = ({ entry }: SnapshotSource): boolean =>
     entry.id === last?.id || (mark !== undefined && markOf(entry) === mark);
   const others = all.filter((source) => !isOwn(source));
@@ -40,14 +58,14 @@ async function chooseBackup(
   );
   // Prefer another device's backup. If this device backed up before its first restore, its own backup is the
   // newest, but not the one that the person wants.
-  const first = wanted ?? (otherBackup && others[0]) ?? all[0];
+  const first = wanted ?? (otherBackup && likeliestOf(others, nowMs)) ?? likeliestOf(all, nowMs);
   if (first === undefined) return refuse('no-backup', 'There is no backup that your key opens.');
   const isOnly = (wantsOther ? others : all).length === 1 && !first.info.earlierKey && !first.info.isCorrupt;
   // The person's confirmation covers only the snapshot that the question named. Another device may have backed up
   // since.
   if (isOnly || (accept?.includes('several-backups') && proposed === first.entry.id)) return first;
   await context.update(() => ({ proposed: first.entry.id }), true);
-  return ask('several-backups', questionAbout(first, all), accept);
+  return ask('several-backups', questionAbout(first, all, nowMs), accept);
 }
 
 /** Returns the requested snapshot, or that of an unfinished restore, or else one of the devices' backups. */

@@ -13,7 +13,7 @@ import { knownBackupOf, lastBackupsIn, snapshotsOnlyIn } from '../remote/devices
 import { findSource, listBackups } from '../remote/sources.ts';
 import { describeBackup, describeBackups } from '../state/messages.ts';
 import { ask, type Permission, refuse, refuseIfRestoring } from '../state/problems.ts';
-import { clearedFor, identityOf, isForeign, type KnownBackup } from '../state/record.ts';
+import { clearedFor, identityOf, isForeign, type KnownBackup, withOwnMarked } from '../state/record.ts';
 import { requireOtherKeysGivenUp } from './erase.ts';
 import { markTurnedOff, noteRemoved } from './maintenance.ts';
 
@@ -42,7 +42,7 @@ function planDeletion(context: BackupsContext, catalogue: Catalogue, target: Bac
     : '';
   const listed = catalogue.backups
     .filter(({ id }) => ids.includes(id))
-    .map((other) => describeEntry(catalogue, other));
+    .map((other) => withOwnMarked(context.record, describeEntry(catalogue, other)));
   const question = `Delete ${name} for good, with its earlier days${vanished}? All that no other device has is lost. If that device is still on, it will back up again.${describeBackups(listed)}`;
   return { ids, name, question };
 }

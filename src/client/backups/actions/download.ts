@@ -1,7 +1,7 @@
 /** The first steps of a restore, which change none of the app's data: consent, the pin, and the database's download. */
 import type { Loss } from '../../account/results.ts';
 import { union } from '../../history/device-state.ts';
-import { restoreFiles } from '../../history/files/restore-files.ts';
+import { LOG_SUFFIXES, restoreFiles } from '../../history/files/restore-files.ts';
 import { NoRoom } from '../../history/files/room.ts';
 import type { SizedItem } from '../../history/format/record.ts';
 import { bytesOf } from '../../history/lineage/gone.ts';
@@ -24,7 +24,7 @@ import { requireOwnDatabase, requireReplacement } from './replace.ts';
  */
 function hasMainFile({ layout, database }: BackupsContext, { items, info }: Snapshot): boolean {
   const has = (name: string): boolean => items.some((item) => item.name === name);
-  if (has(layout.main.name)) return true;
+  if (has(layout.mainNameIn(info))) return true;
   if (database !== undefined && !has(MARKS_FILE) && items.length === info.items)
     refuse('no-database', `There is no ${layout.main.name} in ${describeBackup(info)}. Choose another.`);
   return items.length !== info.items;
@@ -103,7 +103,9 @@ function isPartOfMainFile(
   { info }: SnapshotSource,
   { name }: SizedItem,
 ): boolean {
-  return name === layout.main.name || (info.isReplaced === true && layout.isLog(name));
+  const mainName = layout.mainNameIn(info);
+  if (name === mainName) return true;
+  return info.isReplaced === true && LOG_SUFFIXES.some((suffix) => name === mainName + suffix);
 }
 
 function expectProgress(
@@ -129,7 +131,7 @@ async function downloadMainFile(
 ): Promise<string | undefined> {
   const { files, layout, progress } = context;
   const folder = layout.stagingFor(source.entry.id);
-  const staged = `${folder}/${layout.main.name}`;
+  const staged = `${folder}/${layout.mainNameIn(source.info)}`;
   try {
     const { failed } = await restoreFiles(files, snapshot, folder, {
       ...context.during('database'),

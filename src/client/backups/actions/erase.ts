@@ -1,7 +1,7 @@
 /** Removes deleted data from the storage: re-uploads everything, verifies it, and deletes the old snapshots. */
 import type { ActionResult, Loss } from '../../account/results.ts';
 import { type Catalogue, describeEntry } from '../../history/catalogue.ts';
-import { heldBy } from '../../history/entry.ts';
+import { heldBy, lineagesOf } from '../../history/entry.ts';
 import { keyIdOf } from '../../history/format/epoch.ts';
 import type { HistoryCallOptions } from '../../history/types.ts';
 import type { BackupsContext } from '../context.ts';
@@ -11,7 +11,7 @@ import type { RemoteHistory } from '../remote/remote-history.ts';
 import { listBackups } from '../remote/sources.ts';
 import { StorageSpace } from '../remote/space.ts';
 import { isUnreadableShown } from '../state/alerts.ts';
-import { describeBackups, formatBytes } from '../state/messages.ts';
+import { describeBackups, deviceNameOf, formatBytes } from '../state/messages.ts';
 import { ask, type Permission, refuse, refuseIfRestoring, requireConsent } from '../state/problems.ts';
 import { hasOpenQuestions } from '../state/record.ts';
 import { noteRemoved, prune } from './maintenance.ts';
@@ -62,6 +62,28 @@ function erasableBefore(catalogue: Catalogue, kept: string): string[] {
     .map(({ id }) => id);
 }
 
+/**
+ * Asks before another device's snapshots are deleted. They are this data's earlier days too, but may be that device's
+ * only backup.
+ * @param latest the snapshot that this device's data comes from
+ */
+async function requireOtherDevicesGivenUp(
+  remote: RemoteHistory,
+  latest: string | undefined,
+  accept: readonly Loss[] | undefined,
+): Promise<void> {
+  if (latest === undefined || accept?.includes('other-device-backups')) return;
+  const catalogue = await remote.catalogue();
+  const own = await remote.installation();
+  const others = lineagesOf(catalogue, [latest, ...erasableBefore(catalogue, latest)]).filter(
+    ({ device, installation = device }) => installation !== own,
+  );
+  if (others.length === 0) return;
+  const names = [...new Set(others.map(deviceNameOf))].join(', ');
+  const message = `This device’s data was restored from ${names}. The backups that it came from will be deleted for good too, with all that you have deleted since. A device that is still in use will back up again.`;
+  ask('other-device-backups', message, accept);
+}
+
 /** Deletes the earlier snapshots, after a check has verified all of the snapshot that stays. */
 async function deleteBefore(
   context: BackupsContext,
@@ -99,11 +121,12 @@ export async function erase(
   await claimData(context);
   requireNoQuestions(context);
   const message =
-    'All earlier backups of this device’s data will be deleted for good. Only what is on it now stays, and is uploaded again. The backups of other devices stay.';
+    'All earlier backups of this device’s data will be deleted for good. Only what is on it now stays, and is uploaded again.';
   requireConsent('backed-up-data', message, accept);
   const remote = await context.remoteForBackup();
   await remote.confirmKey();
   const otherKeys = await requireOtherKeysGivenUp(context, remote, accept);
+  await requireOtherDevicesGivenUp(remote, context.record.last?.id ?? context.record.restoredFrom, accept);
   requirePerson();
 
   const totalBytes = await remote.usedBytes();
@@ -111,6 +134,8 @@ export async function erase(
   // First make an ordinary backup. It is cheap, and shows what has vanished since the last one.
   const latest = await withPreparedData(context, (data) => saveWithinQuota(context, remote, data));
   requireNoQuestions(context);
+  // Ask again, because only this backup shows where data comes from that the system has copied to this device.
+  await requireOtherDevicesGivenUp(remote, latest.id, accept);
   if (otherKeys.length > 0) await remote.history.deleteHistory({ keyId: otherKeys, ...context.control });
 
   // Drop unfinished uploads: an interrupted erasure leaves a partial copy, which no later erasure can use.

@@ -3,10 +3,11 @@ import { DAY_MS } from '#protocol/base';
 import { union } from '../../history/device-state.ts';
 import type { Damage, Pruned, PruneOptions } from '../../history/types.ts';
 import type { BackupsContext } from '../context.ts';
+import { KEEP_DAYS } from '../options.ts';
 import type { RemoteHistory } from '../remote/remote-history.ts';
 import { isForeign, withoutSnapshots } from '../state/record.ts';
 
-const RETENTION = { keep: 7, keepDays: 30 };
+const KEEP_NEWEST = 7;
 export const WEEK_MS = 7 * DAY_MS;
 const CHECK_BYTES_PER_WEEK = 10e6;
 
@@ -51,8 +52,9 @@ export async function prune(
   options: Pick<PruneOptions, 'dropUnfinished'> = {},
 ): Promise<Pruned> {
   await writePins(context, remote);
-  const { keepDays = RETENTION.keepDays } = context.options;
-  const pruned = await remote.history.prune({ ...RETENTION, keepDays, ...options, ...context.control });
+  // This applies only to the devices that have not recorded their own `keepDays`. They get at least the default.
+  const keepDays = Math.max(context.options.keepDays ?? 0, KEEP_DAYS);
+  const pruned = await remote.history.prune({ keep: KEEP_NEWEST, keepDays, ...options, ...context.control });
   await noteRemoved(context, pruned);
   return pruned;
 }

@@ -16,7 +16,7 @@ import { hasData, markFolder, newMark } from '../local/app-data.ts';
 import { removeEmptyAside, swapMainFile } from '../local/aside.ts';
 import type { MarkedData } from '../local/database.ts';
 import { handOverKey, readKey, requireKeyOption, requireWayToKey, sealKey } from '../local/database-key.ts';
-import { claimData } from '../local/owner.ts';
+import { claimData, claimRestored } from '../local/owner.ts';
 import type { SnapshotSource } from '../remote/sources.ts';
 import { describeBackup } from '../state/messages.ts';
 import { requireConsent, unlessUnavailable } from '../state/problems.ts';
@@ -89,7 +89,8 @@ function planSwap(
   const logs = LOG_SUFFIXES.filter((suffix) => staged && context.files.find(staged + suffix));
   const { id, isDefault, isRival } = source.info;
   const isOfOtherDevice = (isDefault || isRival) && id !== context.record.last?.id;
-  const staysOnOffer = isOfOtherDevice && snapshot.items.some(({ name }) => context.layout.isExcluded(name));
+  const staysOnOffer =
+    isOfOtherDevice && snapshot.items.some(({ name }) => context.layout.matchesExclude(name));
   return { awaited: { snapshot: id, files, asideId }, staged, logs, mark, change, staysOnOffer };
 }
 
@@ -149,6 +150,7 @@ export async function replaceData(
     const replacement = await prepareReplacement(context, downloaded, accept, earlier);
     retry = await whileDatabaseClosed(context, () => replaceWhileClosed(context, replacement, earlier));
   }
+  if (downloaded.staged !== undefined) await claimRestored(context).catch(unlessUnavailable);
   await removeEmptyAside(context);
 }
 

@@ -46,6 +46,7 @@ export async function beginRestore(context: BackupsContext, request: RestoreRequ
       throw error;
     });
     if (downloaded !== undefined) {
+      await context.noteInUse();
       await replaceData(context, { ...downloaded, source, stamps }, accept);
       return removeLeftovers(context);
     }
@@ -128,8 +129,10 @@ export async function cancelRestore(context: BackupsContext): Promise<ActionResu
   removeLeftovers(context);
   removePartialFiles(context);
   await removeEmptyAside(context);
-  return {
-    kind: 'done',
-    message: `The restore is cancelled. You can still restore ${describeBackup(source)}.`,
-  };
+  const backup = describeBackup(source);
+  const outcome =
+    chosen === undefined
+      ? `This device now has the data of ${backup}, but not all of its files. That backup, and any of this device, can still be restored.`
+      : `The data on this device is unchanged. You can still restore ${backup}.`;
+  return { kind: 'done', message: `The restore is cancelled. ${outcome}` };
 }

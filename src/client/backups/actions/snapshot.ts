@@ -13,6 +13,7 @@ import type { BackupPolicy, ReportedLoss } from '../../history/writer/policy.ts'
 import type { BackupsContext } from '../context.ts';
 import { listFiles, type PreparedData, sizeOfFile, sizesOfFiles } from '../local/app-data.ts';
 import { itemOfLink, namesOfSkipped, type SkippedFiles, sortSkipped } from '../local/skipped.ts';
+import { KEEP_DAYS } from '../options.ts';
 import { databaseIn, lossSince } from '../remote/comparisons.ts';
 import type { RemoteHistory } from '../remote/remote-history.ts';
 import { withUnreadable } from '../state/alerts.ts';
@@ -70,6 +71,7 @@ export async function itemsOfFolder(context: BackupsContext, mayUpload: Snapshot
 
 interface KnownDatabase {
   readonly usedBytes?: number | undefined;
+  readonly hasRows?: boolean | undefined;
   readonly key?: string | undefined;
   readonly damage?: number | Promise<number> | undefined;
 }
@@ -80,14 +82,16 @@ interface KnownDatabase {
  * @param data the known facts about the database
  */
 export function policyOf(context: BackupsContext, remote: RemoteHistory, data: KnownDatabase): BackupPolicy {
-  const { usedBytes, key: databaseKey, damage = 0 } = data;
+  const { usedBytes, hasRows = true, key: databaseKey, damage = 0 } = data;
   const { database, layout, record, control } = context;
   const { name: mainName } = layout.main;
   return {
     databaseKey,
     damage: Promise.resolve(damage),
     mainName,
+    hasRows,
     appVersion: context.options.appVersion,
+    keepDays: context.options.keepDays ?? KEEP_DAYS,
     awaited: awaitedNames(record),
     held: [],
     heldForRollback: [],
@@ -193,6 +197,9 @@ function noteLastBackup(
     last: { id, timeMs: nowMs },
     change: published.lineage.change,
     restoredFrom: undefined,
+    lastBeforeRestore: record.awaited.some(({ hasEnded }) => !hasEnded)
+      ? record.lastBeforeRestore
+      : undefined,
     onOffer: [],
     corruptSince: isCorrupt ? (record.corruptSince ?? id) : undefined,
     wasIntact: record.corruptSince ? record.wasIntact : record.last !== undefined,

@@ -99,7 +99,7 @@ export async function markFolder({ files, layout }: BackupsContext): Promise<Pre
   await writeJsonLines(files, path, marks);
   const intact = { damage: 0, findings: [] };
   const checked = { ...intact, integrity: Promise.resolve(intact), hasCipher: false };
-  return { ...checked, marks, usedBytes: 0, file: path, stampBeforeMark: '', stamp: '' };
+  return { ...checked, marks, usedBytes: 0, hasRows: false, file: path, stampBeforeMark: '', stamp: '' };
 }
 
 async function copyDatabase(context: BackupsContext, database: Database): Promise<PreparedData> {

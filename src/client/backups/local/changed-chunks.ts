@@ -6,6 +6,8 @@
  */
 import { concatBytes, equalBytes, fail, HoldfastError } from '#protocol/base';
 import type { FileSystem } from '../../history/files/file-system.ts';
+import { parentOf } from '../../history/files/restore-files.ts';
+import { requireRoomForCopy } from '../../history/files/room.ts';
 import type { Block, Chunk, FindChunk } from '../../history/format/chunk-table.ts';
 import { chunkBytesOf, chunksOf, type Manifest } from '../../history/format/manifest.ts';
 import { piecesOfSize, splitInto, streamOf } from '../../history/source.ts';
@@ -108,7 +110,9 @@ export class ChangedChunks {
       const changed = piecesOfSize(block, CHUNK_BYTES).filter((chunk, at) =>
         this.#noteChange(first + at, chunk),
       );
-      if (changed.length > 0) yield concatBytes(...changed);
+      if (changed.length === 0) continue;
+      requireRoomForCopy(this.#files, parentOf(this.#layout.copy), buffer.length);
+      yield concatBytes(...changed);
     }
   }
 

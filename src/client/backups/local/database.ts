@@ -3,6 +3,8 @@ import { fail } from '#protocol/base';
 import { inBackground } from '../../history/concurrency.ts';
 import { waitForNextTick } from '../../history/files/file-item.ts';
 import type { FileSystem } from '../../history/files/file-system.ts';
+import { parentOf } from '../../history/files/restore-files.ts';
+import { requireRoomForCopy } from '../../history/files/room.ts';
 import { withRetries } from '../../history/retry.ts';
 import { throwIfAborted } from '../../vault/transport/abort.ts';
 import { allEnded } from '../../vault/transport/all-settled.ts';
@@ -67,6 +69,8 @@ interface DatabaseEnvironment {
   readonly files: FileSystem;
   readonly signal: AbortSignal | undefined;
   readonly pausesMs: readonly number[];
+  /** The account that each mark names as the database's owner. */
+  readonly owner: string;
 }
 
 export class Database {
@@ -76,15 +80,17 @@ export class Database {
   readonly #path: string;
   readonly #signal: AbortSignal | undefined;
   readonly #pausesMs: readonly number[];
+  readonly #owner: string;
   #checking: Promise<unknown> = Promise.resolve();
 
-  constructor(app: AppDatabase, layout: Layout, { files, signal, pausesMs }: DatabaseEnvironment) {
+  constructor(app: AppDatabase, layout: Layout, { files, signal, pausesMs, owner }: DatabaseEnvironment) {
     this.#app = app;
     this.#layout = layout;
     this.#path = layout.main.path;
     this.#files = files;
     this.#signal = signal;
     this.#pausesMs = pausesMs;
+    this.#owner = owner;
   }
 
   /**
@@ -130,8 +136,8 @@ export class Database {
   }
 
   /** Notes the owner in the database, as `claim` does. @throws as `markAndCopy` */
-  claim(owner: string, takesOver: boolean): Promise<boolean> {
-    return this.#whenFree((connection) => claim(connection, owner, takesOver));
+  claim(takesOver: boolean): Promise<boolean> {
+    return this.#whenFree((connection) => claim(connection, this.#owner, takesOver));
   }
 
   /** Tells whether the app can read its database. */
@@ -246,7 +252,7 @@ export class Database {
     yield* this.#requireOwnFile(connection);
     const hasCipher = (yield* connection.rows('PRAGMA cipher_provider')).length > 0;
     const stampBeforeMark = this.stamp();
-    yield* connection.transaction(addMark(connection));
+    yield* connection.transaction(addMark(connection, this.#owner));
     return { hasCipher, stampBeforeMark };
   }
 
@@ -270,6 +276,7 @@ export class Database {
     );
     await waitForNextTick(this.#files.stat(this.#path).changedMs);
     await this.#files.removeLarge(this.#layout.copy);
+    this.#requireRoomForCopy();
     await this.#files.write(this.#layout.copy, 0, this.#piecesWhile(before.stamp, read));
     const { result: writes, ...copied } = before;
     const isUnchanged = writes === (await this.#whenFree(writesSeenBy)) && this.stamp() === copied.stamp;
@@ -293,7 +300,12 @@ export class Database {
 
   *#copyFile(): Steps<void> {
     this.#files.remove(this.#layout.copy);
+    this.#requireRoomForCopy();
     yield this.#files.copy(this.#path, this.#layout.copy);
+  }
+
+  #requireRoomForCopy(): void {
+    requireRoomForCopy(this.#files, parentOf(this.#layout.copy), this.#files.stat(this.#path).bytes);
   }
 
   /**

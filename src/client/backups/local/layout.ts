@@ -1,6 +1,9 @@
-/** Computes the paths of the app's data and of the SDK's own files on the device. Pure. */
+/** Computes the paths of the app's data and of the SDK's own files on the device. */
 import { fail } from '#protocol/base';
-import { LOG_SUFFIXES, parentOf } from '../../history/files/restore-files.ts';
+import type { FileSystem } from '../../history/files/file-system.ts';
+import { parentOf, unlessFailing } from '../../history/files/restore-files.ts';
+import type { SnapshotInfo } from '../../history/types.ts';
+import type { BackupsPlatform } from '../context.ts';
 import type { BackupsOptions } from '../options.ts';
 
 /**
@@ -30,6 +33,14 @@ function regExpOf(pattern: string): RegExp {
   return new RegExp(`${pattern.startsWith('*') ? '(^|/)' : '^'}${literals.join('[^/]*')}($|/)`);
 }
 
+const baseNameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
+
+/** Returns the path of the database that a log or a shared memory file belongs to. Any other path stays as it is. */
+export function databaseOf(path: string): string {
+  const suffix = SIDECAR_SUFFIXES.find((known) => path.endsWith(known)) ?? '';
+  return path.slice(0, path.length - suffix.length);
+}
+
 export class Layout {
   readonly folder: string;
   readonly main: MainFile;
@@ -56,16 +67,16 @@ export class Layout {
   /** The SDK's folder beside the main file. */
   readonly #besideMain: string;
   readonly #excluded: readonly RegExp[];
+  readonly #files: () => FileSystem;
+  /** The paths under which the main file was found. A link gives it several. */
+  readonly #mainPaths: Set<string>;
 
-  /**
-   * Takes absolute paths with `/` between their parts.
-   * @param isConfined as in `BackupsPlatform`
-   */
+  /** Takes absolute paths with `/` between their parts. */
   constructor(
     folder: string,
     database: string | undefined,
     { exclude = [], followLinks = [] }: Pick<BackupsOptions, 'exclude' | 'followLinks'>,
-    isConfined = false,
+    { files, isConfined }: Pick<BackupsPlatform, 'files' | 'isConfined'>,
   ) {
     const path = database ?? `${folder}/${MARKS_FILE}`;
     const root = path.startsWith(`${folder}/`) ? folder : parentOf(path);
@@ -80,6 +91,8 @@ export class Layout {
     this.copy = isConfined ? `${this.own}/copy` : `${this.temporary}/copy`;
     this.chunkList = `${this.own}/chunks`;
     this.#excluded = exclude.map(regExpOf);
+    this.#files = files;
+    this.#mainPaths = new Set([path]);
   }
 
   stagingFor(snapshot: string): string {
@@ -105,15 +118,38 @@ export class Layout {
     return this.inVolume(volume, `${OWN_FOLDER}/replaced-${id}-files`);
   }
 
-  /** Tells whether an item is a log of the main file. Only replaced data has one. */
-  isLog(name: string): boolean {
-    return LOG_SUFFIXES.some((suffix) => name === this.main.name + suffix);
+  /** Returns the main file's name in a snapshot. A device with a link in its paths gives it no folder, and others do. */
+  mainNameIn({ databaseName = '' }: SnapshotInfo): string {
+    return baseNameOf(databaseName) === baseNameOf(this.main.name) ? databaseName : this.main.name;
   }
 
+  /** Tells whether backups leave this file out: by the app's wish, or because the main file has its content. */
   isExcluded(name: string): boolean {
-    return (
-      name !== this.main.name && (this.isLog(name) || this.#excluded.some((pattern) => pattern.test(name)))
-    );
+    if (name === this.main.name) return false;
+    if (databaseOf(name) === this.main.name) return true;
+    return this.isPartOfMain(this.pathOf(name)) || this.matchesExclude(name);
+  }
+
+  /** Tells whether the app's option `exclude` leaves this file out. */
+  matchesExclude(name: string): boolean {
+    return name !== this.main.name && this.#excluded.some((pattern) => pattern.test(name));
+  }
+
+  /** Tells whether a path leads to the main file, or to one of SQLite's files beside it. */
+  isPartOfMain(path: string): boolean {
+    return this.#isMain(path) || this.#isMain(databaseOf(path));
+  }
+
+  /** Compares the files and not only their paths, because Expo cannot resolve links. */
+  #isMain(path: string): boolean {
+    if (this.#mainPaths.has(path)) return true;
+    if (!this.isMainOutside || baseNameOf(path) !== baseNameOf(this.main.path)) return false;
+    const stampOf = (file: string): string | undefined => unlessFailing(() => this.#files().stat(file).stamp);
+    // Look at the main file twice, because the app may write to it in between.
+    const [before, found, after] = [this.main.path, path, this.main.path].map(stampOf);
+    if (!found || (found !== before && found !== after)) return false;
+    this.#mainPaths.add(path);
+    return true;
   }
 
   pathOf(name: string): string {
@@ -125,7 +161,7 @@ export class Layout {
    * @throws `configuration` for a path outside the folder
    */
   nameOf(path: string): string {
-    if (path === this.main.path) return this.main.name;
+    if (this.#isMain(path)) return this.main.name;
     if (!path.startsWith(`${this.folder}/`))
       fail('configuration', `${path} is not in the folder ${this.folder}`);
     return path.slice(this.folder.length + 1);
@@ -133,8 +169,7 @@ export class Layout {
 
   /** Tells whether the file at this path is backed up and restored as it is. */
   isPlainFile(path: string): boolean {
-    const isMain = ['', ...SIDECAR_SUFFIXES].some((suffix) => path === this.main.path + suffix);
     const name = path.slice(this.folder.length + 1);
-    return !isMain && !`/${name}/`.includes(`/${OWN_FOLDER}/`) && !this.isExcluded(name);
+    return !this.isPartOfMain(path) && !`/${name}/`.includes(`/${OWN_FOLDER}/`) && !this.isExcluded(name);
   }
 }

@@ -1,5 +1,6 @@
 /** Reads and adds the SDK's rows in the app's database: the lineage markers, and the owner. */
 import { MARK_LENGTH } from '../../history/format/record.ts';
+import { unlessUnavailable } from '../state/problems.ts';
 import type { Connection, Steps } from './connection.ts';
 
 const OWN_TABLE = 'holdfast_marks';
@@ -15,6 +16,8 @@ export interface DatabaseMarks {
   readonly marks: readonly string[];
   /** The size of the pages in use. */
   readonly usedBytes: number;
+  /** False if none of the app's tables has a row. */
+  readonly hasRows: boolean;
 }
 
 const isMark = (text: string): boolean => text.length >= MARK_LENGTH.min && text.length <= MARK_LENGTH.max;
@@ -26,7 +29,9 @@ function* marksIn(connection: Connection, table: string): Steps<string[]> {
   return marks.every(isMark) ? marks : [];
 }
 
-export function* addMark(connection: Connection): Steps<void> {
+/** Adds a mark, and names the owner, which a restore then carries to the next device. */
+export function* addMark(connection: Connection, owner: string): Steps<void> {
+  if ((yield* ownerIn(connection)) !== owner) yield* writeOwner(connection, owner);
   const table = (yield* marksIn(connection, OLD_TABLE)).length > 0 ? OLD_TABLE : OWN_TABLE;
   yield* connection.rows(
     `CREATE TABLE IF NOT EXISTS main.${table} (id INTEGER PRIMARY KEY, mark TEXT NOT NULL)`,
@@ -60,10 +65,28 @@ function* writeOwner(connection: Connection, owner: string): Steps<void> {
   yield* connection.rows(`INSERT OR REPLACE INTO main.${OWNER_TABLE} VALUES (1, '${owner}')`);
 }
 
+/** Lists the ordinary tables, without those in which SQLite, its virtual tables, Android or the SDK keep their own state. */
+const APP_TABLES = `SELECT name FROM main.sqlite_master AS own WHERE type = 'table' AND rootpage > 0
+  AND name NOT GLOB 'sqlite_*' AND name NOT IN ('${OWN_TABLE}', '${OWNER_TABLE}', 'android_metadata', 'room_master_table')
+  AND NOT EXISTS (SELECT 1 FROM main.sqlite_master WHERE rootpage = 0 AND type = 'table' AND instr(own.name, name || '_') = 1)`;
+
+function* hasRows(connection: Connection): Steps<boolean> {
+  try {
+    for (const table of yield* connection.column(APP_TABLES))
+      if ((yield* connection.rows(`SELECT 1 FROM main."${table.replace(/"/g, '""')}" LIMIT 1`)).length > 0)
+        return true;
+    return false;
+  } catch (error) {
+    // A damaged table may have rows.
+    return unlessUnavailable(error) ?? true;
+  }
+}
+
 export function* readMarks(connection: Connection): Steps<DatabaseMarks> {
   const marks = [...(yield* marksIn(connection, OWN_TABLE)), ...(yield* marksIn(connection, OLD_TABLE))];
   const pages = yield* connection.number('PRAGMA main.page_count');
   const freePages = yield* connection.number('PRAGMA main.freelist_count');
   const pageBytes = yield* connection.number('PRAGMA main.page_size');
-  return { marks: [...new Set(marks)], usedBytes: (pages - freePages) * pageBytes };
+  const usedBytes = (pages - freePages) * pageBytes;
+  return { marks: [...new Set(marks)], usedBytes, hasRows: yield* hasRows(connection) };
 }

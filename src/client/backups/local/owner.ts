@@ -1,6 +1,7 @@
 /**
  * Keeps one account's `Backups` away from the data of another, as after a login that ended without `signOut`.
- * The record names the folder's owner. A database outside the folder names its own, because it can outlive the folder.
+ * The record names the folder's owner. Each database names its own too. That counts if it is outside the folder,
+ * because it can then outlive the folder.
  */
 
 import { Epoch, keyIdOf } from '../../history/format/epoch.ts';
@@ -50,9 +51,19 @@ export async function claimData(context: BackupsContext, isAdopted = false): Pro
   let hasForeignDatabase: true | undefined;
   try {
     const hasOutside = database && layout.isMainOutside && (await hasData(context));
-    if (hasOutside && !(await database.claim(owner, isAdopted))) hasForeignDatabase = true;
+    if (hasOutside && !(await database.claim(isAdopted))) hasForeignDatabase = true;
   } finally {
     await context.update(() => ({ hasForeignDatabase }), true);
   }
   if (hasForeignDatabase) refuseForeign();
+}
+
+/** Names this account in a database that it has just restored. An older snapshot names no owner, or a former `userId`. */
+export async function claimRestored(context: BackupsContext): Promise<void> {
+  const { layout, database } = context;
+  if (database === undefined || !layout.isMainOutside || !(await hasData(context))) return;
+  const isUnchanged = database.stamp() === context.record.databaseStamp;
+  await database.claim(true);
+  // This write is no change of the person's data.
+  if (isUnchanged) await context.update(() => ({ databaseStamp: database.stamp() }));
 }

@@ -113,6 +113,11 @@ export class RemoteHistory {
     };
   }
 
+  /** Returns this device's random name in the records, or an empty string before its first backup. */
+  async installation(): Promise<string> {
+    return (await this.#setups.writing.activity.read()).device;
+  }
+
   async usedBytes(): Promise<number> {
     return (await this.history.usage(this.#control)).bytes;
   }

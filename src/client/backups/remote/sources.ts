@@ -1,7 +1,7 @@
 /** Finds snapshots to restore from, under every key that the device has. */
 
 import { type Catalogue, describeEntry } from '../../history/catalogue.ts';
-import { type Entry, lineageOf } from '../../history/entry.ts';
+import { type Entry, heldBy, isSameDevice, lineageOf } from '../../history/entry.ts';
 import { Epoch, keyIdOf } from '../../history/format/epoch.ts';
 import { refuseUnknownKey } from '../../history/key-check.ts';
 import type { Snapshot } from '../../history/snapshot.ts';
@@ -9,6 +9,7 @@ import type { SnapshotInfo } from '../../history/types.ts';
 import { secretOf } from '../../vault/account.ts';
 import type { BackupsContext } from '../context.ts';
 import { hasCode, refuse } from '../state/problems.ts';
+import { withOwnMarked } from '../state/record.ts';
 import type { RemoteHistory } from './remote-history.ts';
 
 /** One history in the storage. A reset of the account starts a new history. */
@@ -43,13 +44,32 @@ async function findHistories(context: BackupsContext): Promise<StoredHistory[]> 
 }
 
 /**
- * Lists the devices' backups in one history. In a former key's history all snapshots count, because whoever has
- * that key may have added a descendant to any of them.
+ * Lists the devices' backups in one history. Under an earlier key, each device's newest snapshot stands for it.
+ * Descent does not count there, because whoever has that key may have added a descendant to any snapshot.
  */
-const backupsIn = ({ catalogue, isCurrent }: StoredHistory): readonly Entry[] =>
-  isCurrent
-    ? catalogue.backups
-    : catalogue.entries.filter((entry) => entry.status === 'ok' && !lineageOf(entry)?.replaced);
+function backupsIn({ catalogue, isCurrent }: StoredHistory): readonly Entry[] {
+  const { entries, backups, ancestry, keys } = catalogue;
+  const hasCurrentKey = ({ id }: Entry): boolean => isCurrent && keys.isCurrent(id);
+  const offered = isCurrent
+    ? backups
+    : entries.filter((entry) => entry.status === 'ok' && !lineageOf(entry)?.replaced);
+  const held = heldBy(
+    catalogue,
+    isCurrent ? ancestry.heads.filter((id) => keys.isCurrent(id)) : ancestry.heads,
+  );
+  const isSupersededBy = (entry: Entry, other: Entry): boolean =>
+    keyIdOf(other.id) === keyIdOf(entry.id) &&
+    keys.isBefore(entry.id, other.id) &&
+    other.record !== undefined &&
+    isSameDevice(lineageOf(other), lineageOf(entry));
+  return offered.filter(
+    (entry) =>
+      hasCurrentKey(entry) ||
+      entry.record === undefined ||
+      (held.includes(entry.id) && backups.includes(entry)) ||
+      !offered.some((other) => isSupersededBy(entry, other)),
+  );
+}
 
 /** @param entriesOf chooses the snapshots of a history, by default all */
 function sourcesIn(
@@ -86,7 +106,10 @@ export async function listBackups(context: BackupsContext): Promise<SnapshotSour
   const histories = await findHistories(context);
   const [first] = histories;
   if (first?.isCurrent && first.catalogue.mayBeReplaced) refuseUnknownKey(first.catalogue);
-  return sourcesIn(histories, backupsIn);
+  return sourcesIn(histories, backupsIn).map((source) => ({
+    ...source,
+    info: withOwnMarked(context.record, source.info),
+  }));
 }
 
 export async function findSource(context: BackupsContext, id: string): Promise<SnapshotSource | undefined> {

@@ -242,8 +242,9 @@ function unrestoredFiles({ record, isBusy }: AlertInput): readonly AlertConditio
     if (names.length === 0) return [];
     const details = { kind: 'unrestored-files', names, hasEnded } as const;
     const isBlocked = groups.some(({ files }) => files.some((file) => file.isBlocked));
+    const isHopeless = groups.every(({ files }) => files.every((file) => file.isRefused));
     const answers = [
-      'retry',
+      !isHopeless && 'retry',
       hasEnded && isBlocked && 'restore',
       !hasEnded && 'cancel-restore',
       'give-up',

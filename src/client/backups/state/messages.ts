@@ -87,6 +87,8 @@ function lineAbout(backup: SnapshotInfo): string {
   const { changedAtMs, bytes = 0 } = backup;
   if (changedAtMs === undefined) return 'A backup that cannot be read';
   const parts = [deviceNameOf(backup), `changed ${formatTime(changedAtMs)}`, formatBytes(bytes)];
+  if (backup.isThisDevice) parts.push('this device');
+  if (backup.isEmpty) parts.push('empty');
   if (backup.earlierKey) parts.push('earlier key');
   if (backup.isCorrupt) parts.push('partly damaged');
   if (backup.skippedFiles) parts.push('partial');
@@ -154,11 +156,14 @@ function describeIdleBackup(alert: Details<'idle-backup'>): string {
 
 function describeUnrestoredFiles(
   { names, hasEnded }: Details<'unrestored-files'>,
-  { problem }: BackupRecord,
+  { problem, awaited }: BackupRecord,
 ): string {
-  if (hasEnded)
-    return `${describeFiles(names)} could not be restored. What is left of them stays in your backups until you go on without them.`;
-  return `Your restore still lacks ${describeFiles(names)}. ${problem?.message ?? 'It goes on with the next backup.'}`;
+  if (!hasEnded)
+    return `Your restore still lacks ${describeFiles(names)}. ${problem?.message ?? 'It goes on with the next backup.'}`;
+  const refused = awaited.flatMap(({ files }) => files.filter(({ isRefused }) => isRefused));
+  const why =
+    refused.length > 0 ? ` This device cannot hold the name or size of ${refused.length} of them.` : '';
+  return `${describeFiles(names)} could not be restored.${why} What is left of them stays in your backups until you go on without them.`;
 }
 
 function describeFullStorage({ names, neededBytes, holders }: Details<'storage-full'>): string {

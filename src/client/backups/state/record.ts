@@ -12,6 +12,8 @@ export interface AwaitedFile extends SizedItem {
   readonly overwrites?: string | undefined;
   /** True if the restore has found another file in its place. */
   readonly isBlocked?: boolean | undefined;
+  /** True if the device's file system cannot hold its name or its size. */
+  readonly isRefused?: boolean | undefined;
 }
 
 /** Files that a restore has not delivered yet. */
@@ -50,6 +52,10 @@ export const identityOf = ({
   device,
 }: Pick<KnownBackup, 'id' | 'changeMark' | 'device'>): string =>
   changeMark === undefined ? id : `${changeMark} ${digestOfIds([device ?? '']).slice(0, 16)}`;
+
+/** Marks this device's last backup, because two devices can have the same name. */
+export const withOwnMarked = ({ last }: BackupRecord, info: SnapshotInfo): SnapshotInfo =>
+  info.id === last?.id ? { ...info, isThisDevice: true } : info;
 
 export interface IdleBackup extends KnownBackup {
   /** Whether another device's backup descends from this data. */
@@ -134,6 +140,8 @@ export interface BackupRecord {
   readonly commit?: DatabaseSwap | undefined;
   /** The snapshot that a restore has put in place since the last backup. */
   readonly restoredFrom?: string | undefined;
+  /** This device's last backup from before the latest restore. */
+  readonly lastBeforeRestore?: string | undefined;
   readonly awaited: readonly AwaitedFiles[];
   /** The files and folders that the app has named as deleted since the last backup began. */
   readonly deleted: readonly string[];
@@ -308,6 +316,7 @@ export function afterCommit(
     chosen: undefined,
     problem: undefined,
     last: undefined,
+    lastBeforeRestore: record.last?.id ?? record.lastBeforeRestore,
     sinceMs: nowMs,
     deleted: [],
     replaced: [],
@@ -330,20 +339,22 @@ export function afterCommit(
 
 /**
  * Updates the record after the person has cancelled a restore. The data now descends from a snapshot whose files it
- * will never have, so that snapshot must stay listed as a device's backup. Vanished files go back to their alert
- * instead.
+ * will never have, so that snapshot must stay listed as a device's backup. So must the device's own earlier backup,
+ * which the person may have wanted to keep. Vanished files go back to their alert instead.
  */
 export function afterCancel(record: BackupRecord): RecordChange {
-  const { awaited, losses, deleted, onOffer } = record;
+  const { awaited, losses, deleted, onOffer, lastBeforeRestore } = record;
   const open = awaited.filter(
     ({ hasEnded, snapshot }) => !hasEnded && !losses.some((loss) => loss.snapshot === snapshot),
   );
+  const offered = open.map(({ snapshot }) => snapshot);
+  if (offered.length > 0 && lastBeforeRestore !== undefined) offered.push(lastBeforeRestore);
   return {
     chosen: undefined,
     problem: undefined,
     awaited: awaited.filter(({ hasEnded }) => hasEnded),
     deleted: [...deleted, ...namesIn(open)],
-    onOffer: [...onOffer, ...open.map(({ snapshot }) => snapshot)],
+    onOffer: [...onOffer, ...offered],
   };
 }
 

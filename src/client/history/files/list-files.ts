@@ -7,8 +7,10 @@ import { ListedFile, type Origin } from './file-item.ts';
 import type { FileInfo, FileSystem } from './file-system.ts';
 import { LOG_SUFFIXES, STAGING } from './restore-files.ts';
 
-/** Backups leave out folders of this name, because the state of one device must not reach another. */
+/** The folder of a phone's state. Backups leave it out, because the state of one device must not reach another. */
 export const STATE_FOLDER = 'holdfast-state';
+/** The subfolders that tell the state from a person's folder of the same name. */
+export const STATE_PARTS = { vault: 'vault', histories: 'histories' } as const;
 
 /** A file, or a folder with all the files in it. Links in a folder are left out. */
 export interface BackupItem extends Pick<Item, 'name' | 'inPlace' | 'compress'> {
@@ -16,8 +18,11 @@ export interface BackupItem extends Pick<Item, 'name' | 'inPlace' | 'compress'> 
   readonly file: string;
 }
 
-const isOwnFolder = (path: string): boolean =>
-  [STAGING, STATE_FOLDER].some((own) => path.endsWith(`/${own}`));
+function isOwnFolder(files: FileSystem, path: string): boolean {
+  if (path.endsWith(`/${STAGING}`)) return true;
+  if (!path.endsWith(`/${STATE_FOLDER}`)) return false;
+  return Object.values(STATE_PARTS).some((part) => files.find(`${path}/${part}`)?.kind === 'folder');
+}
 
 interface ListOptions extends Pick<BackupOptions, 'signal' | 'skipUnreadable'> {
   /** Tells by its path whether to exclude an entry of a folder from the backup. */
@@ -94,7 +99,8 @@ export class FileList {
         const info = found ?? this.#files.stat(path);
         if (found?.kind === 'other') this.irregular.push(name);
         else if (info.kind !== 'folder') yield await this.#itemOf(origin, name, info);
-        else if (!isOwnFolder(path)) for (const inner of this.#namesIn(name, path)) stack.push(inner);
+        else if (!isOwnFolder(this.#files, path))
+          for (const inner of this.#namesIn(name, path)) stack.push(inner);
       } catch (error) {
         if (!skipUnreadable || error instanceof HoldfastError) throw error;
         yield { name, mayBeFolder: true, data: () => Promise.reject(error) };
@@ -111,11 +117,16 @@ export class FileList {
       const name = folder === '' ? entry : `${folder}/${entry}`;
       if (isLeftOut?.(`${path}/${entry}`)) continue;
       // Skip a file with an invalid name instead of failing: the sender of an attachment may have chosen it.
-      if (skipsMisnamed && !(isWellFormed(name) && isName(name)))
+      if (skipsMisnamed && !(isWellFormed(name) && isName(name) && this.#isUtf8(path, entry)))
         this.misnamed.push({ name, why: 'no snapshot can hold this name', kept: false });
       else names.push(name);
     }
     return names.reverse();
+  }
+
+  /** A listing replaces the bytes that are not UTF-8, so that no file has the name that it shows. */
+  #isUtf8(folder: string, entry: string): boolean {
+    return !entry.includes('\ufffd') || this.#files.find(`${folder}/${entry}`) !== undefined;
   }
 
   async #itemOf(origin: Origin, name: string, info: FileInfo): Promise<Item> {

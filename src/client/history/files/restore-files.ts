@@ -26,6 +26,9 @@ export const LOG_SUFFIXES = ['-wal', '-journal'];
 /** Error codes with which a file system refuses one name or file, while it may accept the others. */
 const REFUSALS = ['ENAMETOOLONG', 'EINVAL', 'EILSEQ', 'EFBIG', 'ENOENT'];
 
+/** How the reason begins if the device cannot hold a file at all. */
+export const REFUSED = 'the file system refuses it';
+
 export const parentOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('/')));
 
 /**
@@ -318,7 +321,7 @@ class FolderRestore {
     if (error instanceof HoldfastError && error.code === 'path')
       this.#refused.push({ name, why: error.message });
     else if (REFUSALS.includes(error.code ?? ''))
-      this.#refused.push({ name, why: `the file system refuses it (${error.code})` });
+      this.#refused.push({ name, why: `${REFUSED} (${error.code})` });
     else throw error;
   }
 }

@@ -1,4 +1,4 @@
-/** Keeps a restore from filling the disk. */
+/** Keeps a backup or a restore from filling the disk. */
 import { HoldfastError } from '#protocol/base';
 import type { FileSystem } from './file-system.ts';
 
@@ -6,12 +6,15 @@ const BLOCK_BYTES = 4096;
 /** The space that a restore leaves free for the system and other apps. On a small disk it is a tenth of it. */
 const RESERVE_BYTES = 200e6;
 
-/** The error of a restore that does not fit on the disk. */
+/** The space that a backup leaves for the app's own writes. It is small, so that a nearly full phone has backups. */
+const APP_RESERVE_BYTES = 20e6;
+
+/** The error of a backup or a restore that does not fit on the disk. */
 export class NoRoom extends HoldfastError {
   readonly neededBytes: number;
 
   constructor(folder: string, neededBytes: number) {
-    const message = `the disk of ${folder} needs ${neededBytes} more free bytes for this restore`;
+    const message = `the disk of ${folder} needs ${neededBytes} more free bytes`;
     super('device-storage', message, { errno: 'ENOSPC', neededBytes });
     this.neededBytes = neededBytes;
   }
@@ -30,4 +33,11 @@ export function roomIn(files: FileSystem, folder: string, spareBytes: number | u
   if (totalBytes === 0) return Number.POSITIVE_INFINITY;
   if (spareBytes === undefined) return freeBytes;
   return Math.floor(freeBytes - spareBytes - Math.min(RESERVE_BYTES, totalBytes / 10));
+}
+
+/** @throws `NoRoom` unless the app can still write after a backup has put this many more bytes into the folder */
+export function requireRoomForCopy(files: FileSystem, folder: string, bytes: number): void {
+  const { freeBytes, totalBytes } = files.space(folder);
+  const lackingBytes = bytes + Math.min(APP_RESERVE_BYTES, totalBytes / 10) - freeBytes;
+  if (totalBytes > 0 && lackingBytes > 0) throw new NoRoom(folder, Math.ceil(lackingBytes));
 }

@@ -68,6 +68,10 @@ export interface Lineage {
   /** The marks of the last changes in other heads (snapshots without descendants), if this data includes them. */
   readonly includes?: readonly string[];
   readonly appVersion?: string;
+  /** For how many days the device keeps its earlier snapshots. */
+  readonly keepDays?: number;
+  /** How many days with a backup came before this snapshot's day in its line of descent. */
+  readonly dayCount?: number;
   /**
    * Set if a restore has replaced this data with the snapshot that has `mark`. `ids` are the device's own backups
    * from before that restore.
@@ -77,6 +81,8 @@ export interface Lineage {
   readonly database?: SizedItem;
   /** The app's key of that database, if it is encrypted. */
   readonly databaseKey?: string;
+  /** Set if the data has had no row and no file since its first backup. */
+  readonly isEmpty?: boolean;
   /** Set if that database has damaged pages. */
   readonly isCorrupt?: boolean;
   /** The number of SQLite's findings about damaged pages. */
@@ -116,9 +122,12 @@ const lineageSchema: v.Schema<Lineage> = v.object({
   change: v.exactOptional(v.object({ timeMs: v.int(0, LAST_DATE_MS), mark: v.string() })),
   includes: v.exactOptional(v.array(v.string())),
   appVersion: v.exactOptional(v.text(DEVICE_LENGTH_MAX)),
+  keepDays: v.exactOptional(v.int(1)),
+  dayCount: v.exactOptional(v.int(0)),
   replaced: v.exactOptional(v.object({ ids: v.array(v.text(ID_LENGTH)), mark: v.exactOptional(v.string()) })),
   database: v.exactOptional(v.object({ name: v.string(), bytes: v.int(0) })),
   databaseKey: v.exactOptional(v.string()),
+  isEmpty: v.exactOptional(v.boolean()),
   isCorrupt: v.exactOptional(v.boolean()),
   damage: v.exactOptional(v.int(0)),
   skippedFiles: v.exactOptional(v.int(0)),

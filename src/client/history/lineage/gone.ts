@@ -44,11 +44,14 @@ export function measureLoss(
   const before = new Map<string, SizedItem>([...parent.items].filter(([name]) => !isDeleted(name)));
   const after = new Map<string, SizedItem>(next.items);
   let isDatabaseHalved = false;
-  if (parent.database && next.database?.name === parent.database.name && before.has(parent.database.name)) {
-    before.set(parent.database.name, parent.database);
-    after.set(next.database.name, next.database);
+  if (parent.database && next.database && parent.items.has(parent.database.name)) {
+    // The database stays the same item if another device has another name for it.
+    const { name } = next.database;
+    before.delete(parent.database.name);
+    if (!isDeleted(name)) before.set(name, { name, bytes: parent.database.bytes });
+    after.set(name, next.database);
     // Judge the database separately: next to many photos, even the whole database is less than half of the bytes.
-    isDatabaseHalved = 2 * next.database.bytes < parent.database.bytes;
+    isDatabaseHalved = !isDeleted(name) && 2 * next.database.bytes < parent.database.bytes;
   }
   const gone = goneFrom({ items: before }, { items: after });
   const isLeft = ({ name }: GoneItem): boolean => Boolean(after.get(name)?.bytes);

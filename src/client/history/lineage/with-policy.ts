@@ -3,7 +3,7 @@
 import type { Catalogue } from '../catalogue.ts';
 import { union } from '../device-state.ts';
 import { type Entry, isSameDevice, lineageOf, lineagesOf } from '../entry.ts';
-import { clampTime, type DataChange, type Lineage } from '../format/record.ts';
+import { clampTime, dayOf, type DataChange, type Lineage } from '../format/record.ts';
 import type { BackupPolicy } from '../writer/policy.ts';
 import { hasSameItems } from './contents.ts';
 import type { Base, Contents } from './descent.ts';
@@ -74,6 +74,22 @@ function continuedElsewhere(catalogue: Catalogue, { parent, marks }: Draft): str
     .map(({ id }) => id);
 }
 
+/** Data that the person has emptied does not count, because its newest state may be the one that they want. */
+function isEmptySinceSetup(
+  catalogue: Catalogue,
+  { hasRows }: BackupPolicy,
+  { manifest, parent }: Draft,
+): boolean {
+  if (hasRows || manifest.items.size > 1) return false;
+  return parent === undefined || lineagesOf(catalogue, [parent.id])[0]?.isEmpty === true;
+}
+
+function dayCountOf({ entries }: Catalogue, { parent, nowMs }: Draft): number {
+  const before = entries.find(({ id }) => id === parent?.id)?.record?.content;
+  if (before === undefined) return 0;
+  return (before.lineage?.dayCount ?? 0) + Number(dayOf(before.timeMs) !== dayOf(clampTime(nowMs)));
+}
+
 export function lineageWithPolicy(catalogue: Catalogue, policy: BackupPolicy, draft: Draft): Lineage {
   const { marks, parent, holds, nowMs, device, installation, damage } = draft;
   const { replacedBy, database, databaseKey, appVersion } = policy;
@@ -100,8 +116,12 @@ export function lineageWithPolicy(catalogue: Catalogue, policy: BackupPolicy, dr
     ...reasonsFor(held, lineagesOf(catalogue, sources), policy, draft),
     change: lastChangeOf(policy, draft),
     includes: marks.filter((mark) => changes.has(mark)),
+    // JSON cannot hold `Infinity`.
+    keepDays: Math.min(policy.keepDays, Number.MAX_SAFE_INTEGER),
+    dayCount: dayCountOf(catalogue, draft),
     ...(database && { database }),
     ...(databaseKey && { databaseKey }),
+    ...(isEmptySinceSetup(catalogue, policy, draft) && { isEmpty: true }),
     ...(damage > 0 && { isCorrupt: true, damage }),
     ...(skippedFiles && { skippedFiles }),
     ...(installation !== device && { installation }),

@@ -4,8 +4,8 @@
  */
 
 import type { Catalogue } from '../catalogue.ts';
-import type { Entry } from '../entry.ts';
-import { dayOf, type SnapshotRecord } from '../format/record.ts';
+import { type Entry, isSameDevice, lineageOf } from '../entry.ts';
+import { dayOf, type Lineage, type SnapshotRecord } from '../format/record.ts';
 
 export interface Health {
   /** Tells whether the snapshot's manifest opens. */
@@ -33,6 +33,7 @@ interface Run {
  * cannot be used for this, because cloned devices share them.
  */
 interface Line {
+  readonly head: Lineage | undefined;
   readonly days: Set<string>;
   /** Each device's runs so far, the most recently added first. */
   readonly runs: Map<string | undefined, Run[]>;
@@ -50,34 +51,77 @@ function runOf({ timeMs, lineage }: SnapshotRecord, { runs: byDevice }: Line): R
 }
 
 /**
+ * Returns a function that gives the number of days for a snapshot: what its device last recorded, or else the prune's.
+ * Only the current key counts. (Attack: a thief with an earlier key poses as a device that keeps one day.)
+ */
+function keepDaysIn(
+  { entries, keys }: Catalogue,
+  byDefault: number,
+): (lineage: Lineage | undefined) => number {
+  const settings = entries.flatMap((entry) => (keys.isCurrent(entry.id) && lineageOf(entry)) || []);
+  return (lineage) => {
+    const recorded = settings.find((other) => other.keepDays && isSameDevice(other, lineage))?.keepDays;
+    return recorded ?? Math.max(byDefault, lineage?.keepDays ?? 0);
+  };
+}
+
+/** Puts a snapshot's ancestors into its line. If several lines continue one, that of its own device gets it. */
+function extendLine(
+  lines: Map<string, Line>,
+  line: Line,
+  ancestors: readonly string[],
+  lineages: ReadonlyMap<string, Lineage | undefined>,
+): void {
+  for (const ancestor of ancestors) {
+    const lineage = lineages.get(ancestor);
+    const taken = lines.get(ancestor);
+    if (taken === undefined || (!isSameDevice(taken.head, lineage) && isSameDevice(line.head, lineage)))
+      lines.set(ancestor, line);
+  }
+}
+
+/**
+ * Counts a line's days after a snapshot. Beyond the days that its head keeps, only the records' counters show them,
+ * because their snapshots are gone.
+ */
+function daysSince(lineage: Lineage | undefined, { head, days }: Line, headKeepDays: number): number {
+  if (days.size < headKeepDays) return days.size;
+  return Math.max(days.size, (head?.dayCount ?? 0) - (lineage?.dayCount ?? 0));
+}
+
+/**
  * Returns the snapshots to keep for `keepDays`. It goes through the snapshots, newest first:
- * 1. Find the snapshot's line and day. Skip it if its line has enough other days. Stop once a line has more
- *    than enough, so that the days of a device that has stopped expire too.
+ * 1. Find the snapshot's line and day. Skip it if its line has as many other days as its device keeps.
  * 2. Skip it if a good snapshot of the same device and day descends from it, or if it does not open.
  * 3. Otherwise keep it. Its day counts as covered only if it is intact.
  *
  * Limits: an interrupted prune can leave further snapshots of a day until that day expires. If release 0.6
  * made more than 17 snapshots in a day without a prune, a kept snapshot can be wrongly listed as a
  * device's backup.
+ * @param keepDays for the devices that record none. With 0, no device keeps any day.
  */
 export async function lastOfEachDay(
-  { entries, ancestry }: Catalogue,
+  catalogue: Catalogue,
   keepDays: number,
   health: Health,
 ): Promise<ReadonlySet<string>> {
   const kept = new Set<string>();
+  if (keepDays === 0) return kept;
+  const { entries, ancestry } = catalogue;
+  const keepDaysOf = keepDaysIn(catalogue, keepDays);
+  const lineages = new Map(entries.map((entry) => [entry.id, lineageOf(entry)]));
   const lines = new Map<string, Line>();
   for (const entry of entries) {
     const { id, status, record } = entry;
     if (status !== 'ok' || record === undefined) continue;
-    const line: Line = (!record.content.lineage?.replaced && lines.get(id)) || {
-      days: new Set(),
-      runs: new Map(),
-    };
-    for (const ancestor of ancestry.continuedBy(id)) if (!lines.has(ancestor)) lines.set(ancestor, line);
+    const { lineage } = record.content;
+    const line = lines.get(id) ?? { head: lineage, days: new Set<string>(), runs: new Map() };
+    extendLine(lines, line, ancestry.continuedBy(id), lineages);
     const { day, continued } = runOf(record.content, line);
-    if (line.days.size >= keepDays && !line.days.has(day)) {
-      if (await health.isIntact(entry)) break;
+    if (!line.days.has(day) && daysSince(lineage, line, keepDaysOf(line.head)) >= keepDaysOf(lineage)) continue;
+    // Keep replaced data even beside a descendant of the same day, which has other data.
+    if (lineage?.replaced) {
+      if (await health.opens(entry)) kept.add(id);
       continue;
     }
     const hasDescendant = continued.has(id);

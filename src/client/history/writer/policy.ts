@@ -50,6 +50,8 @@ export interface BackupPolicy {
   /** The name of the item that has the marks (lineage markers). */
   readonly mainName: string;
   readonly database: SizedItem | undefined;
+  /** False if the database is known to have none of the app's data. */
+  readonly hasRows: boolean;
   readonly vacuumed?: Vacuumed | undefined;
   readonly databaseKey: string | undefined;
   /** The number of findings about damaged pages. The database check may still be running during the upload. */
@@ -57,6 +59,7 @@ export interface BackupPolicy {
   /** The data's last known change, unless the app has written to the database since. */
   readonly change: DataChange | undefined;
   readonly appVersion: string | undefined;
+  readonly keepDays: number;
   /** Set if a restore has replaced this data with the snapshot that has this mark. */
   readonly replacedBy: { readonly mark: string | undefined } | undefined;
   /** The snapshot whose data a restore has put in place since the last backup. */

@@ -1,7 +1,7 @@
 /** Provides `connect` for a phone, which supplies a state folder and native implementations. */
 
 import { fail } from '#protocol/base';
-import { STATE_FOLDER } from '../../history/files/list-files.ts';
+import { STATE_FOLDER, STATE_PARTS } from '../../history/files/list-files.ts';
 import { fetchUnder } from '../../vault/authority.ts';
 import { type ConnectOptions, connect } from '../../vault/connect.ts';
 import type { TextStorage } from '../../vault/device-state/versioned-json.ts';
@@ -39,7 +39,7 @@ export interface MobileVault extends Vault {
 export const rootIn = (folder: string): string => `${absolutePath(folder)}/${STATE_FOLDER}`;
 
 export const vaultStorageIn = (files: DeviceFiles, folder: string): TextStorage =>
-  textsIn(files, `${rootIn(folder)}/vault`);
+  textsIn(files, `${rootIn(folder)}/${STATE_PARTS.vault}`);
 
 export async function connectMobile(
   platform: MobilePlatform,

@@ -2,6 +2,8 @@
  * Sets up a phone's history storage and local state. `openHistory` and `openBackups` share both, so an app can
  * switch between them.
  */
+
+import { STATE_PARTS } from '../../history/files/list-files.ts';
 import { type ServerStorageOptions, serverStorage } from '../../history/storage/server.ts';
 import type { HistoryStorage } from '../../history/storage/storage.ts';
 import type { HistoryOptions } from '../../history/types.ts';
@@ -32,8 +34,8 @@ export function historyStateOn(
   // Include the account id, because several people may log in on one phone.
   const stateName = accountId + name;
   return {
-    state: platform.storage ?? textsIn(platform.files, `${root}/histories`),
+    state: platform.storage ?? textsIn(platform.files, `${root}/${STATE_PARTS.histories}`),
     stateName,
-    cache: cacheIn(platform.files, `${root}/histories/${stateName}`),
+    cache: cacheIn(platform.files, `${root}/${STATE_PARTS.histories}/${stateName}`),
   };
 }

@@ -212,6 +212,7 @@ const losses = list(
     'secret',
     'several-backups',
     'other-account-data',
+    'other-device-backups',
   ]),
 );
 

@@ -104,7 +104,7 @@ const openBackups = method({
     compressFiles: [optional(boolean), 'False stores files uncompressed. The database is always compressed.'],
     exclude: [optional(list(string)), 'The files and folders to leave out, such as `cache` or `*.tmp`.'],
     followLinks: [optional(list(string)), 'The paths in the folder that may be links to folders.'],
-    keepDays: [optional(integer), "For how many days each device's earlier backups are kept. By default 30."],
+    keepDays: [optional(integer), "For how many days this device's earlier backups are kept. By default 30."],
     appVersion: [optional(string), 'It is listed with each snapshot.'],
     getDatabaseKey: [
       optional(callback(nothing, string)),

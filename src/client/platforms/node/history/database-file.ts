@@ -2,6 +2,8 @@
 import { closeSync, fstatSync, openSync, readSync, statSync, writeFileSync } from 'node:fs';
 
 const PIECE_BYTES = 1 << 20;
+/** The bytes that SQLite locks, and never uses for data. On Windows, no other handle can read them meanwhile. */
+const LOCK_BYTES = { start: 2 ** 30, end: 2 ** 30 + 512 };
 
 /**
  * The open descriptors of databases, by path. A process that closes any descriptor of a file loses all its POSIX
@@ -19,12 +21,21 @@ function descriptorOf(path: string): number {
   return opened;
 }
 
+/** Reads like `readSync`, but stops before the lock bytes, and gives zeros in their place. @returns the bytes read */
+function readAroundLocks(source: number, buffer: Uint8Array, position: number): number {
+  if (position >= LOCK_BYTES.end) return readSync(source, buffer, 0, buffer.length, position);
+  if (position < LOCK_BYTES.start)
+    return readSync(source, buffer, 0, Math.min(buffer.length, LOCK_BYTES.start - position), position);
+  const end = Math.min(LOCK_BYTES.end, fstatSync(source).size);
+  return buffer.subarray(0, Math.max(0, end - position)).fill(0).length;
+}
+
 export function readDatabaseFile(path: string, offset: number, buffer: Uint8Array): Uint8Array {
   const source = descriptorOf(path);
   try {
     let filled = 0;
     for (let length = 1; length > 0 && filled < buffer.length; filled += length)
-      length = readSync(source, buffer, filled, buffer.length - filled, offset + filled);
+      length = readAroundLocks(source, buffer.subarray(filled), offset + filled);
     return buffer.subarray(0, filled);
   } finally {
     // Close the file on Windows, which has no such locks and cannot replace an open file.

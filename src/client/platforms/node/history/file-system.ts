@@ -76,8 +76,10 @@ function makeFolders(path: string): string[] {
 }
 
 async function syncFile(path: string): Promise<void> {
-  // Windows cannot sync a file that is open only for reading.
-  const fd = await whenUnlocked(() => openSync(path, process.platform === 'win32' ? 'r+' : 'r'));
+  // Windows syncs only a file that is open for writing. A read-only file cannot be, and no restore has written it.
+  const isWindows = process.platform === 'win32';
+  if (isWindows && (statSync(path).mode & constants.S_IWUSR) === 0) return;
+  const fd = await whenUnlocked(() => openSync(path, isWindows ? 'r+' : 'r'));
   await fsyncAsync(fd).finally(() => closeSync(fd));
 }
 
