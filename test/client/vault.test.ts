@@ -70,6 +70,31 @@ describe('MemoryFleet', () => {
     fleet.advance(DAY_MS);
     expect(await vault.status()).toEqual({ kind: 'locked' });
   });
+
+  it('offers an interrupted guess again only if it was the last', async () => {
+    for (const isLast of [true, false]) {
+      const { fleet, vault, key } = await stored(
+        { policy: { guesses: 2 } },
+        new MemoryFleet({ guessDelaysMs: [0] }),
+      );
+      const { fetch } = fleet.optionsFor('alice');
+      const stop = new AbortController();
+      const device = await fleet.connect('alice', {
+        fetch: async (url, init) => {
+          const response = await fetch(url, init);
+          if (url.endsWith('/attempt')) stop.abort();
+          return response;
+        },
+      });
+      if (isLast) await vault.recover(WRONG);
+      await expect(device.recover(PIN, { signal: stop.signal })).rejects.toEqual(refused('aborted'));
+      if (!isLast) await vault.recover(WRONG);
+      expect(await device.status()).toMatchObject(
+        isLast ? { kind: 'stored', guessesLeft: 1 } : { kind: 'locked' },
+      );
+      if (isLast) expect(await device.recover(PIN)).toMatchObject({ key });
+    }
+  });
 });
 
 describe('a passcode', () => {

@@ -191,7 +191,7 @@ export class BackupAccount extends AdvancedActions {
   async unlock(method: UnlockInput, { signal }: CallOptions = {}): Promise<ActionResult> {
     requireUnlockMethod(method);
     const result = await this.#runner.run(['unlock', method], signal, async (device) => {
-      await keepTypedKey(device, method);
+      await keepTypedKey(device, method, this.#runner.person);
       return betweenReadings(device, signal, (context) => unlock(context, method));
     });
     if (result.kind === 'done') this.#runner.person.noteProof('unlock');

@@ -52,6 +52,8 @@ export class PersonCheck {
   readonly #clock: () => number;
   /** When the person last gave each proof. */
   readonly #proofs = new Map<Proof, number>();
+  /** When the person last typed each printed key. */
+  readonly #typedKeys = new Map<string, number>();
 
   constructor(verifyPerson: BackupAccountOptions['verifyPerson'], clock: () => number) {
     this.#verifyPerson = typeof verifyPerson === 'function' ? verifyPerson : undefined;
@@ -62,12 +64,24 @@ export class PersonCheck {
     this.#proofs.set(proof, this.#clock());
   }
 
+  noteTyped(key: string): void {
+    this.#typedKeys.set(key, this.#clock());
+  }
+
+  /** Tells whether the person has just typed this key. That serves for its backups, even if the fleet is gone. */
+  hasTyped(key: string): boolean {
+    this.expireProofs();
+    return this.#typedKeys.has(key);
+  }
+
   /** Forgets the proofs that are too old. Call it often, so that setting the clock back cannot revive one. */
   expireProofs(): void {
-    for (const [proof, atMs] of this.#proofs) {
-      const ageMs = this.#clock() - atMs;
-      if (ageMs < 0 || ageMs >= PROOF_LIFETIME_MS) this.#proofs.delete(proof);
-    }
+    const all: Map<string, number>[] = [this.#proofs, this.#typedKeys];
+    for (const proofs of all)
+      for (const [proof, atMs] of proofs) {
+        const ageMs = this.#clock() - atMs;
+        if (ageMs < 0 || ageMs >= PROOF_LIFETIME_MS) proofs.delete(proof);
+      }
   }
 
   /**

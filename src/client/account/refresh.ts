@@ -123,7 +123,10 @@ async function readWithOwnRecords(device: Device, options: RefreshOptions): Prom
  */
 async function carryOverKeys({ device, vault, reading }: ActionContext): Promise<boolean> {
   const { session } = device;
-  if (reading.isEmpty) return false;
+  // An app that has passed the wrong login must not mix two people's keys.
+  const { reading: saved = reading } = device.notes;
+  if (saved.account !== reading.account) await device.note({ hasMixedAccounts: true });
+  if (reading.isEmpty || device.notes.hasMixedAccounts) return false;
   const found = await session.otherUserIds.link(await session.recordId(), vault.entry, reading);
   const isNew = (stored: StoredKey): boolean => !device.requireKeys().some((own) => isSameKey(own, stored));
   if (!found.some(isNew)) return false;

@@ -183,7 +183,7 @@ export class Backups {
 
   /**
    * Opens a snapshot, to list its files and read some. It changes nothing on the device. It calls the account's
-   * `verifyPerson`, unless the device already has the snapshot's data, or is restoring it.
+   * `verifyPerson`, unless the device still has all of the snapshot's data.
    * @param id from `devices` or `list`
    * @returns the snapshot, of which only the list of files was downloaded
    * @throws `missing` if there is no such snapshot; `storage-unfaithful` if it is damaged; `unreachable`;

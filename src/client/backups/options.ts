@@ -38,8 +38,6 @@ export interface DatabaseKey {
   set(key: string): unknown;
 }
 
-export const KEEP_DAYS = 30;
-
 /** Options of `openBackups`. */
 export interface BackupsOptions extends Pick<HistoryOptions, 'device' | 'retryDelaysMs'> {
   /** The account that keeps the backup key. */

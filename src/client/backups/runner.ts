@@ -40,9 +40,9 @@ export class BackupsRunner implements OpenFolder {
     this.path = setup.layout.folder;
     this.account = BackupAccount.runnerOf(setup.options.account);
     this.publisher = new BackupsPublisher(setup, this.account.clock);
-    if (setup.options.account.state.screen === 'signed-out') return;
-    this.account.publisher.watchers.set(this, () => void inBackground(this.#followAccount()));
     this.account.backups.all.add(this);
+    if (setup.options.account.state.screen !== 'signed-out')
+      this.account.publisher.watchers.set(this, () => void inBackground(this.#followAccount()));
   }
 
   /** Stops following the account. */
@@ -148,7 +148,7 @@ export class BackupsRunner implements OpenFolder {
     const { screen, canBackUp, isBusy } = this.#setup.options.account.state;
     if (screen === 'signed-out') {
       // Forget the record only once, because the next account object may use the same folder.
-      this.release();
+      this.account.publisher.watchers.delete(this);
       return this.#setup.store.forget();
     }
     const key = canBackUp && !isBusy ? await this.account.keyForBackups() : undefined;

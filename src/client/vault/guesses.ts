@@ -45,7 +45,11 @@ export async function readStatus(account: Account): Promise<VaultStatus> {
   if (left > 0) return { kind: 'stored', guessesLeft: left, waitMs, ...notices };
   // The same passcode finishes a last guess that was interrupted on this device.
   const { attempt } = await account.pendingStore.load(client.slot(PASSCODE));
-  if (attempt !== undefined) return { kind: 'stored', guessesLeft: 1, waitMs: 0, ...notices };
+  const withoutOthers = reports.map((report) => ({ ...report, tried: 0 }));
+  const isLastAttempt =
+    attempt?.digest === registration.digest &&
+    guessesLeft(fleet, registration, withoutOthers, attempt.attempt) === 0;
+  if (isLastAttempt) return { kind: 'stored', guessesLeft: 1, waitMs: 0, ...notices };
   return { kind: 'locked', isUnsettled: true, ...notices };
 }
 

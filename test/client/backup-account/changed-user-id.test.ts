@@ -1,6 +1,6 @@
 /** Tests a device on which the app's `userId` of a person changes, while the login's subject stays. */
 import '../fast-crypto.ts';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
@@ -49,9 +49,16 @@ describe.each([
   ['the default key store', () => ({})],
   ["the app's own key store", () => ({ keyStore: fileStorage(join(folder, 'own')) })],
 ])('with %s', (_, stores) => {
-  function open(userId: string, subject = 'subject-17', on = fleet): BackupAccount {
+  function open(userId: string, subject = 'subject-17', on = fleet, more = {}): BackupAccount {
     const { storage: __, ...options } = on.optionsFor(subject);
-    return openBackupAccount({ ...options, userId, patienceMs: 200, verifyPerson: () => true, ...stores() });
+    return openBackupAccount({
+      ...options,
+      userId,
+      patienceMs: 200,
+      verifyPerson: () => true,
+      ...stores(),
+      ...more,
+    });
   }
 
   it.each([
@@ -85,6 +92,38 @@ describe.each([
     expect(isOnDisk(key)).toBe(false);
   });
 
+  it('a sign-out removes the copies that release 0.9 has left, and those of a later key', async () => {
+    await open('new@example.org').refresh();
+    const earlier = await turnOn(open('old@example.org'));
+    removeLists();
+    expect(await open('old@example.org').reportLostDevice('tiger 592816')).toMatchObject(DONE);
+    const key = (await open('old@example.org').exportKey())!;
+    removeLists();
+    expect(await signOut(open('new@example.org'))).toMatchObject(DONE);
+    expect([isOnDisk(earlier), isOnDisk(key)]).toEqual([false, false]);
+  });
+
+  it('a sign-out removes a backup key although the new id keeps only owner keys', async () => {
+    const key = await turnOn(open('old@example.org'));
+    await signOut(open('new@example.org', 'subject-17', fleet, { keep: 'owner-key' }));
+    expect(isOnDisk(key)).toBe(false);
+  });
+
+  it('a damaged record of the old id does not block a sign-out', async () => {
+    const key = await turnOn(open('old@example.org'));
+    const old = files().find((file) => readFileSync(file, 'latin1').includes(key))!;
+    await open('new@example.org').refresh();
+    writeFileSync(old, '{');
+    expect([(await signOut(open('new@example.org'))).kind, isOnDisk(key)]).toEqual(['done', false]);
+  });
+
+  it("a person's record gets no key of another whose login the app passes by mistake", async () => {
+    const key = await turnOn(open('dana'));
+    await turnOn(open('eve', 'subject-18'));
+    for (const _ of [1, 2]) await open('eve').refresh();
+    expect(await open('eve', 'subject-18').keysForRestore()).not.toContain(key);
+  });
+
   it.each([
     ['another person', () => open('eve', 'subject-18')],
     ['the same subject of another service', () => open('other', 'subject-17', new MemoryFleet())],
@@ -100,15 +139,20 @@ describe.each([
     }
   });
 
-  it('an account that has the same key as another does not get it from that one', async () => {
-    const key = await turnOn(open('dana'));
-    await (await fleet.connect('subject-18')).store('tiger 592816', key);
-    const other = open('eve', 'subject-18');
-    expect(await other.refresh()).toMatchObject({ screen: 'needs-unlock' });
-    await other.unlock({ passcode: 'tiger 592816' });
-    await signOut(other);
-    expect(await open('dana').exportKey()).toBe(key);
-  });
+  it.each(['person', 'service'])(
+    'another %s with the same key does not get it from this one',
+    async (what) => {
+      const key = await turnOn(open('dana'));
+      removeLists();
+      const [subject, on] = what === 'person' ? ['subject-18', fleet] : ['subject-17', new MemoryFleet()];
+      await (await on.connect(subject)).store('tiger 592816', key);
+      const other = open('eve', subject, on);
+      expect(await other.refresh()).toMatchObject({ screen: 'needs-unlock' });
+      await other.unlock({ passcode: 'tiger 592816' });
+      await signOut(other);
+      expect(await open('dana').exportKey()).toBe(key);
+    },
+  );
 
   it('a key that the fleet does not show to be the account’s stays where it is', async () => {
     const old = open('old@example.org');

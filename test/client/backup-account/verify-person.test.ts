@@ -1,6 +1,7 @@
 /** Tests that holding an unlocked device is not enough to take the account. */
 import { describe, expect, it, vi } from 'vitest';
 import type { BackupAccount } from '../../../src/client/index.ts';
+import { Phone } from './phone.ts';
 import { DAY_MS, turnedOn, World } from './world.ts';
 
 const MINUTE_MS = 60_000;
@@ -111,6 +112,23 @@ describe('a new key', () => {
     expect(await fresh.account.finishReset(method, { accept: ['backups'] })).toMatchObject({ kind: 'done' });
     expect(fresh.verified).toEqual(['finishReset', 'finishReset']);
   });
+
+  it.each(['default', 'owner-key'] as const)(
+    'gets no method from a refused person, wherever a setup was interrupted (keep: %s)',
+    async (keep) => {
+      for (let at = 0, isReached = true; isReached; at += 3) {
+        const world = new World();
+        const phone = new Phone(world.fleet, keep === 'owner-key' ? { keep } : {});
+        ({ isReached } = await phone.call((account) => account.turnOn(world.choose('recovery-code')), {
+          kind: 'kill',
+          at,
+        }));
+        world.fleet.memory.advance(DAY_MS);
+        phone.isWithOwner = false;
+        expect((await phone.account.turnOn({ passcode: 'tiger 592816' })).kind, `at ${at}`).not.toBe('done');
+      }
+    },
+  );
 
   it('is made without a question in an app that passes no verifyPerson', async () => {
     const account = new World().fleet.memory.openBackupAccount('dana', { verifyPerson: undefined as never });

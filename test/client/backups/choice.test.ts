@@ -33,6 +33,7 @@ describe('the proposal', () => {
 
   it.each<[string, (phone: Phone) => unknown]>([
     ['a row', (phone) => phone.say('first', 1)],
+    ['a row in a search index', (phone) => phone.database.exec("INSERT INTO search VALUES ('a note')")],
     ['a file', (phone) => phone.shoot('first', 1)],
     [
       'had a row',
@@ -69,6 +70,17 @@ it('after a lost device, each device is listed once, and its earlier days stay i
   expect(linesOf(question).map((line) => line.split(',')[0])).toEqual(['- tablet', '- laptop']);
   expect(question.message).toContain('an earlier day');
   expect([(await fresh.backups.devices()).length, (await fresh.backups.list()).length]).toEqual([2, 10]);
+});
+
+it('after a rotation, the backup from before a loss is still listed', async () => {
+  const world = new World();
+  const laptop = await world.usedPhone();
+  const beforeLoss = await laptop.newestId();
+  laptop.database.exec('DELETE FROM messages');
+  await laptop.live(2);
+  const fresh = await world.phone();
+  await agreeing((options) => fresh.account.reportLostDevice('tiger 592816', options));
+  expect((await fresh.backups.devices()).map(({ id }) => id)).toEqual([await fresh.newestId(), beforeLoss]);
 });
 
 it("two devices of one name are told apart by marking this device's backup", async () => {

@@ -213,10 +213,13 @@ describe('Backups', () => {
     await (
       await appWith(world, join(old, 'files'), { path: join(old, 'chat.sqlite'), withConnection })
     ).backUp();
-    await (
-      await appWith(world, join(next, 'files'), { path: join(next, 'databases/chat.sqlite') })
-    ).restore();
-    using restored = new DatabaseSync(join(next, 'databases/chat.sqlite'));
+    const path = join(next, 'databases/chat.sqlite');
+    const openLate: AppDatabase['withConnection'] = async (use) => {
+      using opened = new DatabaseSync(path);
+      await use((sql) => opened.prepare(sql).all());
+    };
+    await (await appWith(world, join(next, 'files'), { path, withConnection: openLate })).restore();
+    using restored = new DatabaseSync(path);
     expect([countIn(restored, 'old'), readFileSync(join(next, 'files/cat.jpg'), 'utf8')]).toEqual([
       2000,
       'a cat',
@@ -287,22 +290,18 @@ describe('Backups', () => {
     }
 
     it.each([
-      ['the same user id', 'dana', []],
-      ['the person’s former user id', 'former', ['other-account']],
-    ])(
-      'backs up a restored database that names %s, and raises other-account only if the id differs',
-      async (_, userId, kinds) => {
-        const world = new World();
-        expect(await (await appOf(world, userId)).phone.live(1)).toMatchObject({ kind: 'done' });
-        const { phone } = await appOf(world, 'dana');
-        await phone.restore();
-        await phone.live(1);
-        expect(phone.kinds).toEqual(kinds);
-        await agreeing((options) => phone.backups.answer('other-account', 'adopt', options));
-        expect(await phone.live(2)).toMatchObject({ kind: 'done', urgentAlerts: [] });
-        expect(await world.devices()).toHaveLength(1);
-      },
-    );
+      ['the same user id', 'dana'],
+      ['the person’s former user id', 'former'],
+    ])('backs up a restored database that names %s without an alert', async (_, userId) => {
+      const world = new World();
+      expect(await (await appOf(world, userId)).phone.live(1)).toMatchObject({ kind: 'done' });
+      const { phone } = await appOf(world, 'dana');
+      await phone.restore();
+      await phone.live(1);
+      expect(phone.kinds).toEqual([]);
+      expect(await phone.live(2)).toMatchObject({ kind: 'done', urgentAlerts: [] });
+      expect(await world.devices()).toHaveLength(1);
+    });
 
     it('asks before it replaces a database whose owner is unreadable, and then ends the alert', async () => {
       const { phone } = await appOf(new World(), 'dana');

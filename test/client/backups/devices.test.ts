@@ -94,12 +94,12 @@ it('two phones with the same copied state each keep their own daily backups, and
 });
 
 describe('a device that has stopped making new backups', () => {
-  it('keeps only its last backup, which one quiet alert offers to delete after 90 days', async () => {
+  it('keeps its backups, which one quiet alert offers to delete after 90 days', async () => {
     const world = new World();
     const { desktop, laptop } = await desktopAndLaptop(world, 2);
     await laptop.live(2, 'only there');
     await desktop.live(8, 'new', 11 * DAY_MS);
-    expect((await desktop.backups.list()).filter(({ device }) => device === 'laptop')).toHaveLength(1);
+    expect((await desktop.backups.list()).filter(({ device }) => device === 'laptop')).toHaveLength(2);
     expect(desktop.kinds).toEqual([]);
     await desktop.live(1, 'new', 2 * DAY_MS);
     expect(desktop.alerts).toMatchObject([
@@ -379,7 +379,11 @@ it('each call reports its progress in the state, with its phase, never decreasin
       phone.backups.restore,
       { id: await other.newestId(), accept: ['device-data'] },
     ],
-    [['backup', 'repack', 'check'], phone.backups.erase, { accept: ['backed-up-data'] }],
+    [
+      ['backup', 'repack', 'check'],
+      phone.backups.erase,
+      { accept: ['backed-up-data', 'other-device-backups'] },
+    ],
   ] as const;
   for (const [phases, call, options] of calls) {
     const seen: BackupsProgress[] = [];

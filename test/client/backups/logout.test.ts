@@ -30,6 +30,15 @@ it.each(['backed up', 'restored'])(
   },
 );
 
+it('signOut asks about a folder that is not open, also if every backup of it has failed', async () => {
+  const world = new World();
+  const phone = await world.phone();
+  await phone.account.turnOff({ accept: ['backups'] });
+  expect(await phone.live(1)).toMatchObject({ kind: 'skipped' });
+  Backups.release(phone.backups);
+  expect(await phone.account.signOut()).toMatchObject(UNSAVED);
+});
+
 it('signOut does not ask about data on a device that has never used `Backups`', async () => {
   const account = new World().fleet.openBackupAccount('dana', { storage: memoryTexts() });
   await account.turnOn({ passcode: PASSCODE });

@@ -44,7 +44,8 @@ it("the days of a replaced device expire by its own `keepDays`, counted in its s
   expect(await daysOf(phone, 'old')).toBe(4);
   await phone.live(2);
   expect(await daysOf(phone, 'old')).toBe(2);
-  await phone.live(2);
+  // The restore has pinned the last one for 30 days.
+  await phone.live(21);
   expect(await daysOf(phone, 'old')).toBe(0);
 });
 

@@ -78,7 +78,7 @@ describe('after a rotation', () => {
     const last = await laptop.newestId();
     const phone = await world.device('phone', { keepDays: 1 });
     await robbed(world, phone);
-    expect(await namesIn(phone)).toEqual(['phone', 'phone', 'laptop']);
+    expect(await namesIn(phone)).toEqual(['phone', 'laptop']);
     await phone.live(9);
     const backups = await phone.backups.devices();
     expect(backups.map(({ earlierKey }) => earlierKey)).toEqual([false, true, true]);

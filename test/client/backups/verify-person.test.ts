@@ -2,7 +2,7 @@
 import '../fast-crypto.ts';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { agreeing, type Phone, RESTORED } from './phone.ts';
+import { agreeing, Phone, RESTORED } from './phone.ts';
 import { HOUR_MS, PASSCODE, World } from './world.ts';
 
 const MINUTE_MS = 60_000;
@@ -53,10 +53,34 @@ describe('a person whom verifyPerson refuses', () => {
     ['a message', (phone: Phone) => phone.database.exec('DELETE FROM messages WHERE rowid = 1')],
     ['a photo', (phone: Phone) => phone.remove(phone.photos[0]!)],
   ])('opens the last snapshot only until %s of it is deleted', async (_, remove) => {
-    const { phone, latest } = await heldPhone();
+    const { world, phone, latest } = await heldPhone();
     expect((await phone.backups.open(latest)).info.id).toBe(latest);
     remove(phone);
     await expect(phone.backups.open(latest)).rejects.toMatchObject(notAllowed('not-verified'));
+    world.bucket.failAfter(0, (verb) => verb === 'put');
+    expect(await phone.backups.backUp()).toMatchObject({ kind: 'failed' });
+    world.bucket.hook = undefined;
+    await expect(phone.backups.open(latest)).rejects.toMatchObject(notAllowed('not-verified'));
+  });
+
+  it("opens nothing through the record of another account's folder", async () => {
+    const { phone, latest } = await heldPhone();
+    phone.userId = 'renamed';
+    phone.restart();
+    await phone.account.refresh();
+    await expect(phone.backups.open(latest)).rejects.toMatchObject(notAllowed('not-verified'));
+  });
+
+  it('can resume the download of a database, also after another restore was refused', async () => {
+    const { world, phone, earlier, others } = await heldPhone();
+    phone.isWithOwner = true;
+    world.bucket.failAfter(0, (verb) => verb === 'get' && phone.backups.state.restoring === 'database');
+    expect(await phone.restore(earlier)).toMatchObject({ kind: 'unavailable' });
+    world.bucket.hook = undefined;
+    world.fleet.advance(HOUR_MS);
+    phone.isWithOwner = false;
+    expect(await phone.restore(others)).toMatchObject(UNVERIFIED);
+    expect([(await phone.restore()).kind, phone.count('deleted')]).toEqual(['done', 5]);
   });
 
   it('cannot restore by answering an alert', async () => {
@@ -72,7 +96,7 @@ describe('a person whom verifyPerson refuses', () => {
     expect([phone.count('old'), phone.photos]).toEqual([0, []]);
   });
 
-  it('can resume a restore and read its files, but cannot begin another, which leaves the first as it is', async () => {
+  it('can resume the download of files, but can neither open their snapshot nor begin another restore', async () => {
     const world = new World();
     const former = await world.usedPhone(250e3);
     const [latest, earlier] = (await former.backups.list()).map(({ id }) => id);
@@ -81,8 +105,8 @@ describe('a person whom verifyPerson refuses', () => {
     phone.isWithOwner = false;
     phone.restart();
     expect(await phone.restore(earlier)).toMatchObject(UNVERIFIED);
+    await expect(phone.backups.open(latest!)).rejects.toMatchObject(notAllowed('not-verified'));
     phone.verified.length = 0;
-    expect((await phone.backups.open(latest!)).info.id).toBe(latest);
     expect(await phone.backups.restore()).toMatchObject(RESTORED);
     expect([phone.digests, phone.verified]).toEqual([former.digests, []]);
   });
@@ -146,6 +170,24 @@ it('turning backups off and on does not serve a restore', async () => {
   phone.restart();
   expect(await phone.account.turnOn({ passcode: 'tiger 592816' })).toMatchObject({ kind: 'done' });
   expect(await phone.restore(earlier)).toMatchObject({ kind: 'refused', reason: 'needs-unlock' });
+});
+
+it.each<[string, (world: World, old: Phone) => unknown]>([
+  ['the fleet is gone', ({ fleet }) => fleet.stop(1, 2, 3)],
+  ['backups are off', (_, { account }) => account.turnOff({ accept: ['backups'] })],
+])('a printed key restores in an app without verifyPerson, although %s', async (_, befall) => {
+  const world = new World();
+  const old = await world.device('old');
+  const id = await old.newestId();
+  await befall(world, old);
+  const phone = new Phone(world);
+  phone.hasScreenLock = false;
+  phone.restart();
+  await phone.account.unlock({ key: world.key.toUpperCase() });
+  expect((await phone.backups.open(id)).info.id).toBe(id);
+  expect([(await phone.restore(id)).kind, phone.count('old')]).toEqual(['done', 100]);
+  world.fleet.advance(5 * MINUTE_MS);
+  expect(await phone.restore(id)).toMatchObject({ reason: 'needs-unlock' });
 });
 
 it('an app without verifyPerson is asked for an unlock', async () => {

@@ -23,14 +23,24 @@ function hasRecentProof({ notes: { proof, reading }, session }: Device): boolean
 const hasUnassignedKeys = async ({ session }: Device): Promise<boolean> =>
   Boolean((await session.shared?.unassignedKeys())?.length);
 
+/** Tells whether other records may have keys of this account, which only a new read of it can show. */
+async function mayHaveKeysElsewhere(device: Device): Promise<boolean> {
+  return device.notes.reading === undefined || (await hasUnassignedKeys(device)) || hasOtherUserIds(device);
+}
+
+async function hasOtherUserIds({ session, notes: { reading } }: Device): Promise<boolean> {
+  return reading !== undefined && session.otherUserIds.existFor(await session.recordId(), reading);
+}
+
 export async function signOut(device: Device, options: ConfirmOptions): Promise<ActionResult> {
   const { accept, signal } = options;
-  // Only a read of the account shows whether the device has its keys under another `userId`.
-  const isUnread = device.notes.reading === undefined;
-  if (isUnread) await refresh(device, { signal }).catch(() => undefined);
-  if (!accept?.includes('keys-on-device') && !hasOnlyOwnerKeys(device)) await askUnlessSafe(device, options);
-  else if (!isUnread && (await hasUnassignedKeys(device)))
+  const isAccepted = accept?.includes('keys-on-device') === true;
+  // Ask first if the key store fails, because the person must know what a sign-out may then lose.
+  const isReadable = device.keys !== undefined;
+  if ((isReadable || isAccepted) && (await mayHaveKeysElsewhere(device)))
     await refresh(device, { signal }).catch(() => undefined);
+  const mayLoseKeys = !hasOnlyOwnerKeys(device) || (await hasOtherUserIds(device));
+  if (mayLoseKeys && !isAccepted) await askUnlessSafe(device, options);
   await removeCopies(device);
   // Clear the notes before the keys. Otherwise an interruption could leave notes that report the keys as
   // lost.
@@ -44,7 +54,7 @@ export async function signOut(device: Device, options: ConfirmOptions): Promise<
 /** Removes the keys from the records of the person's other `userId`s, before this record forgets which they are. */
 async function removeCopies({ session, notes, keys }: Device): Promise<void> {
   if (notes.reading === undefined || !keys?.length) return;
-  await session.otherUserIds.removeCopies(await session.keys.load(), notes.reading);
+  await session.otherUserIds.removeCopies(await session.recordId(), keys, notes.reading);
 }
 
 /** Tells whether the device has nothing that decrypts a backup. The person then loses nothing with its keys. */

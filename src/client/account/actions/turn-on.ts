@@ -48,7 +48,8 @@ async function finishSetup(
   // replaces a working method may not be the person who began the setup.
   const isProven = stored.some((method) => !('passkeyName' in method));
   const isChange = !isProven && stored.length < methods.length;
-  if (isChange && !isUnusedAccount(context.reading)) verifier.requireOwner();
+  if (isChange && isUnusedAccount(context.reading)) verifier.requirePersonIfAble();
+  else if (isChange) verifier.requireOwner();
 
   await storeMissingMethods(context, key, methods, stored);
   if (isProven || isChange) {

@@ -5,6 +5,7 @@ import { allEnded } from '../../vault/transport/all-settled.ts';
 import type { Device } from '../device/device.ts';
 import { activate, isSameKey, ownerKeyOf, withKey } from '../device/key-list.ts';
 import type { UnlockInput } from '../options.ts';
+import type { PersonCheck } from '../person-check.ts';
 import { type ActionContext, refresh } from '../refresh.ts';
 import { type ActionResult, isForDeveloper } from '../results.ts';
 import { cancelWith, describeCancelled } from './cancel.ts';
@@ -18,9 +19,10 @@ const EARLIER_KEY: ActionResult & { kind: 'earlier-key' } = {
 };
 
 /** Saves a typed or scanned key before the fleet is asked, because it opens backups without the fleet. */
-export async function keepTypedKey(device: Device, method: UnlockInput): Promise<void> {
+export async function keepTypedKey(device: Device, method: UnlockInput, person: PersonCheck): Promise<void> {
   if (!('key' in method)) return;
   const key = parseKey(method.key);
+  person.noteTyped(key);
   // Ignore a failure here: `unlock` saves the key again, and reports a failure after it has cancelled pending
   // requests.
   await device.updateKeys((keys) => withKey(keys, key)).catch(() => undefined);

@@ -5,7 +5,7 @@
  * A record counts only if the account was read through it. A key alone does not show whose it is. (Attack: another
  * person on this device names the owner's public key in their own account, and gets the owner's key.)
  */
-import { fail, type Id, isId, utf8 } from '#protocol/base';
+import { fail, HoldfastError, type Id, isId, utf8 } from '#protocol/base';
 import type { FleetEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import { hash } from '#protocol/statements';
@@ -49,7 +49,7 @@ export class OtherUserIds {
   async link(ownId: Id, entry: FleetEntry, reading: AccountReading): Promise<KeyList> {
     const found: StoredKey[] = [];
     for (const other of await this.#register(ownId, entry, reading)) {
-      for (const stored of await this.#keyRecordOf(other).load()) {
+      for (const stored of await this.#keysOf(other)) {
         const owner = publicKeyIn(stored);
         // Clear `hasEarlierKeys`, so that the earlier keys are fetched into this record too.
         if (owner === reading.owner) found.push({ ...stored, hasEarlierKeys: undefined });
@@ -59,32 +59,44 @@ export class OtherUserIds {
     return found;
   }
 
+  /** Tells whether the device has read this account under another `userId` too. It sends no request. */
+  async existFor(ownId: Id, reading: AccountReading): Promise<boolean> {
+    for (const other of await this.#othersOf(ownId, reading))
+      if ((await this.#keysOf(other)).length > 0) return true;
+    return false;
+  }
+
   /**
    * Removes the copies of these keys from the account's other records. It sends no request.
-   * @throws `device-storage`, `device-storage-damaged`
+   * @throws `device-storage`
    */
-  async removeCopies(keys: KeyList, { account, home }: AccountReading): Promise<void> {
-    // A backup key stays if this record has saved only its owner key: nobody was asked about losing it.
-    const isCopy = (stored: StoredKey): boolean =>
-      keys.some((own) => isSameKey(own, stored) && (own.key !== undefined || stored.key === undefined));
-    const listed = await this.#readList(listItemOf(account, home.fleet));
-    for (const other of this.#withoutOwn(listed)) await this.#removeFrom(other, isCopy);
+  async removeCopies(ownId: Id, keys: KeyList, reading: AccountReading): Promise<void> {
+    const isCopy = (stored: StoredKey): boolean => keys.some((own) => isSameKey(own, stored));
+    for (const other of await this.#othersOf(ownId, reading)) await this.#removeFrom(other, isCopy);
+  }
+
+  async #othersOf(ownId: Id, { account, home }: AccountReading): Promise<RecordName[]> {
+    return (await this.#recordsOf(account, [home.fleet])).filter(
+      ({ id, person }) => id !== ownId && person !== this.#person,
+    );
   }
 
   /** Adds the own record to the account's list. @returns the other records */
   async #register(ownId: Id, entry: FleetEntry, { account, home }: AccountReading): Promise<RecordName[]> {
     const fleets = entry.fleets.map(({ fleet }) => fleet.id);
-    const records: RecordName[] = [];
-    for (const fleet of fleets) records.push(...(await this.#readList(listItemOf(account, fleet))));
-    if (records.length === 0) records.push(...(await this.#unlistedRecords(account, fleets)));
-    records.push({ id: ownId, person: this.#person });
-
+    const records = [...(await this.#recordsOf(account, fleets)), { id: ownId, person: this.#person }];
     const distinct = [...new Map(records.map((record) => [record.id, record])).values()];
     const item = listItemOf(account, home.fleet);
     const text = JSON.stringify(distinct);
     if (text !== JSON.stringify(await this.#readList(item)))
       await useKeyStore('written', () => this.#keyStore.setItem(item, text));
-    return this.#withoutOwn(distinct);
+    return distinct.filter(({ person }) => person !== this.#person);
+  }
+
+  async #recordsOf(account: Id, fleets: readonly Id[]): Promise<RecordName[]> {
+    const listed: RecordName[] = [];
+    for (const fleet of fleets) listed.push(...(await this.#readList(listItemOf(account, fleet))));
+    return listed.length > 0 ? listed : this.#unlistedRecords(account, fleets);
   }
 
   /** Finds the account's records from before release 0.10, which kept no list, by the last reading in their notes. */
@@ -100,10 +112,20 @@ export class OtherUserIds {
     return records;
   }
 
+  /** Reads another record's keys. A damaged record has none, or it would block every sign-out. */
+  async #keysOf(other: RecordName): Promise<KeyList> {
+    try {
+      return await this.#keyRecordOf(other).load();
+    } catch (error) {
+      if (error instanceof HoldfastError && error.code === 'device-storage-damaged') return [];
+      throw error;
+    }
+  }
+
   async #removeFrom(other: RecordName, isCopy: (stored: StoredKey) => boolean): Promise<void> {
     const record = this.#keyRecordOf(other);
     const remove = async (): Promise<void> => {
-      const keys = await record.load();
+      const keys = await this.#keysOf(other);
       const left = keys.filter((stored) => !isCopy(stored));
       if (left.length === keys.length) return;
       // Clear the notes first, as a sign-out does. They would report the keys as lost.
@@ -130,10 +152,6 @@ export class OtherUserIds {
     } catch {
       return [];
     }
-  }
-
-  #withoutOwn(records: readonly RecordName[]): RecordName[] {
-    return records.filter(({ person }) => person !== this.#person);
   }
 
   #keyRecordOf({ id, person }: RecordName): KeyRecord {

@@ -125,6 +125,8 @@ export interface Notes {
   readonly settingUp?: string | undefined;
   /** When `prepareBackup` last gave a key. */
   readonly backedUpAtMs?: number | undefined;
+  /** True if two different accounts were read under this `userId`. */
+  readonly hasMixedAccounts?: boolean | undefined;
   /** The names of the folders that `Backups` has backed up or restored on this device. */
   readonly folders?: readonly string[] | undefined;
   readonly report?: LossReport | undefined;

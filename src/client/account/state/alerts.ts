@@ -251,11 +251,11 @@ function lockedOut({ reading, screen, key }: AlertInput): readonly AlertConditio
 
 /**
  * Reports wrong guesses on other devices. People mistype there too, so it is urgent only once half of the
- * guesses are used.
+ * guesses are gone, which a readmission can cause too.
  */
 function wrongGuesses({ reading: { passcode }, device, screen }: AlertInput): readonly AlertCondition[] {
   if (passcode?.state !== 'usable' || device.isInDoubt) return [];
-  const { guessesUsed, guessesLeft, guessRun, lastGuessAtMs } = passcode;
+  const { guessesUsed, isLow = false, guessRun, lastGuessAtMs } = passcode;
   const ownGuesses = device.ownGuesses ?? 0;
   const count = guessesUsed - ownGuesses;
   if (count <= 0) return [];
@@ -264,7 +264,7 @@ function wrongGuesses({ reading: { passcode }, device, screen }: AlertInput): re
       // Show the time only if this device made no guess: the nodes record the time of only the latest guess.
       details: { kind: 'wrong-guesses', count, ...(ownGuesses === 0 && lastGuessAtMs && { lastGuessAtMs }) },
       cause: `${guessRun} ${count}`,
-      isUrgent: guessesUsed >= guessesLeft,
+      isUrgent: isLow,
       actions: screen === 'on' ? ['unlock', 'changePasscode', 'dismiss'] : ['unlock', 'dismiss'],
     },
   ];

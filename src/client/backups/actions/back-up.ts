@@ -52,6 +52,7 @@ async function save(
   onSaved: (saved: SavedSnapshot) => void,
   maintains: boolean,
 ): Promise<void> {
+  if (await hasData(context)) await context.noteInUse();
   // Ask the fleet each time, because nothing else shows that the CLI has replaced or deleted the key.
   const remote = await context.remoteForBackup('always').catch(async (error) => {
     // Note the database's owner even without a key, because the next account on this device may have one. In a folder
@@ -62,11 +63,8 @@ async function save(
   await markKey(context, remote);
   await adoptOldNote(context);
   await claimData(context);
-  if (await hasData(context)) {
-    await context.noteInUse();
-    // Note the backup as interrupted until it ends.
-    await context.update(({ problem = INTERRUPTED }) => ({ problem }));
-  }
+  // Note the backup as interrupted until it ends.
+  if (await hasData(context)) await context.update(({ problem = INTERRUPTED }) => ({ problem }));
   const snapshot = async (): Promise<SavedSnapshot> => {
     const saved = await withPreparedData(context, (data) => saveWithinQuota(context, remote, data));
     onSaved(saved);

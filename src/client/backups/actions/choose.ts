@@ -30,14 +30,15 @@ function likeliestOf(backups: readonly SnapshotSource[], nowMs: number): Snapsho
 function questionAbout({ info }: SnapshotSource, all: readonly SnapshotSource[], nowMs: number): string {
   let question = `Restore ${describeBackup(info)}?`;
   if (info.earlierKey)
-    question +=
-      ' It has an earlier key. If that key was stolen, the thief may have made it, and you can choose an earlier day.';
+    question += ' It has an earlier key. If that key was stolen, the thief may have made it.';
   if (info.isCorrupt) question += ' Some of its data is damaged.';
   question += describeSkipped(info);
   if (
     all.some((other) => isPlausible(other, nowMs) && (other.info.changedAtMs ?? 0) > (info.changedAtMs ?? 0))
   )
     question += ' Another backup has newer data.';
+  if (all.some((other) => other.info.earlierKey))
+    question += ' For a backup with an earlier key, you can also choose an earlier day.';
   if (all.length > 1) question += ` You have ${all.length} backups, and a restore takes only one:`;
   return question + describeBackups(all.map((source) => source.info));
 }
@@ -53,12 +54,13 @@ async function chooseBackup(
   const isOwn = ({ entry }: SnapshotSource): boolean =>
     entry.id === last?.id || (mark !== undefined && markOf(entry) === mark);
   const others = all.filter((source) => !isOwn(source));
+  const othersWithData = others.filter(({ info }) => !info.isEmpty);
   const wanted = all.find(({ entry, info }) =>
     wantsOther ? entry.id === otherBackup?.backup.id : wantsIntact && !info.isCorrupt,
   );
   // Prefer another device's backup. If this device backed up before its first restore, its own backup is the
   // newest, but not the one that the person wants.
-  const first = wanted ?? (otherBackup && likeliestOf(others, nowMs)) ?? likeliestOf(all, nowMs);
+  const first = wanted ?? (otherBackup && likeliestOf(othersWithData, nowMs)) ?? likeliestOf(all, nowMs);
   if (first === undefined) return refuse('no-backup', 'There is no backup that your key opens.');
   const isOnly = (wantsOther ? others : all).length === 1 && !first.info.earlierKey && !first.info.isCorrupt;
   // The person's confirmation covers only the snapshot that the question named. Another device may have backed up

@@ -1,4 +1,6 @@
 /** The first steps of a restore, which change none of the app's data: consent, the pin, and the database's download. */
+
+import { BackupAccount } from '../../account/backup-account.ts';
 import type { Loss } from '../../account/results.ts';
 import { union } from '../../history/device-state.ts';
 import { LOG_SUFFIXES, restoreFiles } from '../../history/files/restore-files.ts';
@@ -56,7 +58,8 @@ export async function downloadSnapshot(
   await requireOwnDatabase(context, accept);
   const compared = await requireConsentForFiles(context, source, accept);
   const isResumed = source.entry.id === context.record.chosen;
-  if (!isResumed) requirePerson();
+  const { person } = BackupAccount.runnerOf(context.account);
+  if (!isResumed && !person.hasTyped(source.remote.key)) requirePerson();
   await noteChosen(context, source);
 
   const snapshot = compared ?? (await openSource(context, source));

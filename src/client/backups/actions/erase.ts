@@ -126,7 +126,7 @@ export async function erase(
   const remote = await context.remoteForBackup();
   await remote.confirmKey();
   const otherKeys = await requireOtherKeysGivenUp(context, remote, accept);
-  await requireOtherDevicesGivenUp(remote, context.record.last?.id ?? context.record.restoredFrom, accept);
+  await requireOtherDevicesGivenUp(remote, context.record.last?.id, accept);
   requirePerson();
 
   const totalBytes = await remote.usedBytes();
@@ -134,7 +134,7 @@ export async function erase(
   // First make an ordinary backup. It is cheap, and shows what has vanished since the last one.
   const latest = await withPreparedData(context, (data) => saveWithinQuota(context, remote, data));
   requireNoQuestions(context);
-  // Ask again, because only this backup shows where data comes from that the system has copied to this device.
+  // Just after a restore, or a transfer by the system, only this backup shows where the data comes from.
   await requireOtherDevicesGivenUp(remote, latest.id, accept);
   if (otherKeys.length > 0) await remote.history.deleteHistory({ keyId: otherKeys, ...context.control });
 

@@ -1,9 +1,9 @@
 /** The maintenance around a backup: the key's marker, pins, retention and checks. */
 import { DAY_MS } from '#protocol/base';
 import { union } from '../../history/device-state.ts';
+import { KEEP_DAYS } from '../../history/prune/days.ts';
 import type { Damage, Pruned, PruneOptions } from '../../history/types.ts';
 import type { BackupsContext } from '../context.ts';
-import { KEEP_DAYS } from '../options.ts';
 import type { RemoteHistory } from '../remote/remote-history.ts';
 import { isForeign, withoutSnapshots } from '../state/record.ts';
 
@@ -52,8 +52,7 @@ export async function prune(
   options: Pick<PruneOptions, 'dropUnfinished'> = {},
 ): Promise<Pruned> {
   await writePins(context, remote);
-  // This applies only to the devices that have not recorded their own `keepDays`. They get at least the default.
-  const keepDays = Math.max(context.options.keepDays ?? 0, KEEP_DAYS);
+  const { keepDays = KEEP_DAYS } = context.options;
   const pruned = await remote.history.prune({ keep: KEEP_NEWEST, keepDays, ...options, ...context.control });
   await noteRemoved(context, pruned);
   return pruned;

@@ -6,30 +6,31 @@ import type { BackupsContext } from '../context.ts';
 import { hasData, sizeOfFile } from '../local/app-data.ts';
 import { findSource } from '../remote/sources.ts';
 import { isForeign } from '../state/record.ts';
-import { plainFilesOf } from './deliver.ts';
 
 export async function openSnapshot(context: BackupsContext, id: string): Promise<Snapshot> {
   const source = await findSource(context, id);
   if (source === undefined) fail('missing', `there is no snapshot ${id} that this device’s keys open`);
   const snapshot = await source.remote.history.open({ id, ...context.control });
-  if (await showsNothingNew(context, snapshot)) return snapshot;
-
   const { person } = BackupAccount.runnerOf(context.account);
+  if (person.hasTyped(source.remote.key) || (await showsNothingNew(context, snapshot))) return snapshot;
+
   const refusal = await person.refusalFor('openBackup', context.control.signal);
   if (refusal !== undefined) fail('not-allowed', refusal.message, { reason: refusal.reason });
   return snapshot;
 }
 
-/** Tells whether the device is restoring this snapshot, or still has all of its data. */
-async function showsNothingNew(context: BackupsContext, snapshot: Snapshot): Promise<boolean> {
-  const { record, database, owner } = context;
-  const { id } = snapshot.info;
+/** Tells whether a restore is about to bring this snapshot, or the device still has all of its data. */
+async function showsNothingNew(context: BackupsContext, { info, items }: Snapshot): Promise<boolean> {
+  const { record, database, layout, owner } = context;
+  const { id } = info;
   if (isForeign(record, owner)) return false;
-  if (id === record.chosen || record.awaited.some((group) => group.snapshot === id && !group.hasEnded))
-    return true;
+  if (id === record.chosen) return true;
 
   // Even the last backup has the messages and files that were deleted since.
   if (id !== (record.last?.id ?? record.restoredFrom) || !(await hasData(context))) return false;
-  if (database !== undefined && database.stamp() !== record.databaseStamp) return false;
-  return plainFilesOf(context, snapshot).every(({ name, bytes }) => sizeOfFile(context, name) === bytes);
+  // A backup that has failed leaves a new stamp, but clears `change` if the app had written before it.
+  const isUnwritten = record.change !== undefined && database?.stamp() === record.databaseStamp;
+  if (database !== undefined && !isUnwritten) return false;
+  const mainName = layout.mainNameIn(info);
+  return items.every(({ name, bytes }) => name === mainName || sizeOfFile(context, name) === bytes);
 }

@@ -15,7 +15,7 @@ import { ChangedChunks, type ReadDatabase } from './changed-chunks.ts';
 import { Connection, runSteps, type Steps } from './connection.ts';
 import { checkIntegrity, checkWhole, type Integrity } from './integrity.ts';
 import type { Layout } from './layout.ts';
-import { addMark, claim, type DatabaseMarks, readMarks } from './marks.ts';
+import { addMark, claim, type DatabaseMarks, hasRows, nameOwner, readMarks } from './marks.ts';
 
 /**
  * How often to try a WAL checkpoint while the SDK holds the connection. Another connection may write between the
@@ -30,6 +30,8 @@ const PIECE_BYTES = 1 << 20;
 export interface MarkedData extends DatabaseMarks, Integrity {
   /** True if the database is encrypted with SQLCipher. Other encryption shows only in the file's header. */
   readonly hasCipher: boolean;
+  /** False if none of the app's tables has a row. */
+  readonly hasRows: boolean;
 }
 
 /** A copy of the database. Its stamps (file size and times) show whether the app wrote to it between backups. */
@@ -43,7 +45,7 @@ export interface CopiedData extends Omit<MarkedData, keyof Integrity> {
 }
 
 type DatabaseCopy = DatabaseMarks & Pick<CopiedData, 'stamp'>;
-type BeforeMark = Pick<CopiedData, 'hasCipher' | 'stampBeforeMark'>;
+type BeforeMark = Pick<CopiedData, 'hasCipher' | 'hasRows' | 'stampBeforeMark'>;
 
 /** The connections of `withReader`. */
 interface Reader {
@@ -69,7 +71,7 @@ interface DatabaseEnvironment {
   readonly files: FileSystem;
   readonly signal: AbortSignal | undefined;
   readonly pausesMs: readonly number[];
-  /** The account that each mark names as the database's owner. */
+  /** The account whose database it is. */
   readonly owner: string;
 }
 
@@ -252,8 +254,9 @@ export class Database {
     yield* this.#requireOwnFile(connection);
     const hasCipher = (yield* connection.rows('PRAGMA cipher_provider')).length > 0;
     const stampBeforeMark = this.stamp();
-    yield* connection.transaction(addMark(connection, this.#owner));
-    return { hasCipher, stampBeforeMark };
+    yield* connection.transaction(addMark(connection));
+    yield* nameOwner(connection, this.#owner);
+    return { hasCipher, hasRows: yield* hasRows(connection), stampBeforeMark };
   }
 
   /**

@@ -1,6 +1,6 @@
 /** Reads and adds the SDK's rows in the app's database: the lineage markers, and the owner. */
 import { MARK_LENGTH } from '../../history/format/record.ts';
-import { unlessUnavailable } from '../state/problems.ts';
+import { hasCode, unlessUnavailable } from '../state/problems.ts';
 import type { Connection, Steps } from './connection.ts';
 
 const OWN_TABLE = 'holdfast_marks';
@@ -16,8 +16,6 @@ export interface DatabaseMarks {
   readonly marks: readonly string[];
   /** The size of the pages in use. */
   readonly usedBytes: number;
-  /** False if none of the app's tables has a row. */
-  readonly hasRows: boolean;
 }
 
 const isMark = (text: string): boolean => text.length >= MARK_LENGTH.min && text.length <= MARK_LENGTH.max;
@@ -29,9 +27,7 @@ function* marksIn(connection: Connection, table: string): Steps<string[]> {
   return marks.every(isMark) ? marks : [];
 }
 
-/** Adds a mark, and names the owner, which a restore then carries to the next device. */
-export function* addMark(connection: Connection, owner: string): Steps<void> {
-  if ((yield* ownerIn(connection)) !== owner) yield* writeOwner(connection, owner);
+export function* addMark(connection: Connection): Steps<void> {
   const table = (yield* marksIn(connection, OLD_TABLE)).length > 0 ? OLD_TABLE : OWN_TABLE;
   yield* connection.rows(
     `CREATE TABLE IF NOT EXISTS main.${table} (id INTEGER PRIMARY KEY, mark TEXT NOT NULL)`,
@@ -58,6 +54,15 @@ export function* claim(connection: Connection, owner: string, takesOver: boolean
   return true;
 }
 
+/** Names the owner, so that a restore carries it to the next device. A damaged table must not stop the backup. */
+export function* nameOwner(connection: Connection, owner: string): Steps<void> {
+  try {
+    yield* claim(connection, owner, true);
+  } catch (error) {
+    if (!hasCode(error, 'store-damaged')) throw error;
+  }
+}
+
 function* writeOwner(connection: Connection, owner: string): Steps<void> {
   yield* connection.rows(
     `CREATE TABLE IF NOT EXISTS main.${OWNER_TABLE} (id INTEGER PRIMARY KEY, owner TEXT NOT NULL)`,
@@ -65,12 +70,14 @@ function* writeOwner(connection: Connection, owner: string): Steps<void> {
   yield* connection.rows(`INSERT OR REPLACE INTO main.${OWNER_TABLE} VALUES (1, '${owner}')`);
 }
 
-/** Lists the ordinary tables, without those in which SQLite, its virtual tables, Android or the SDK keep their own state. */
+/** Lists the tables with pages, without those in which SQLite, its indexes, Android or the SDK keep their own state. */
 const APP_TABLES = `SELECT name FROM main.sqlite_master AS own WHERE type = 'table' AND rootpage > 0
   AND name NOT GLOB 'sqlite_*' AND name NOT IN ('${OWN_TABLE}', '${OWNER_TABLE}', 'android_metadata', 'room_master_table')
-  AND NOT EXISTS (SELECT 1 FROM main.sqlite_master WHERE rootpage = 0 AND type = 'table' AND instr(own.name, name || '_') = 1)`;
+  AND NOT EXISTS (SELECT 1 FROM main.sqlite_master WHERE type = 'table' AND rootpage = 0
+    AND own.name IN (name || '_config', name || '_data', name || '_node'))`;
 
-function* hasRows(connection: Connection): Steps<boolean> {
+/** Call it outside a transaction, which a damaged table would end. */
+export function* hasRows(connection: Connection): Steps<boolean> {
   try {
     for (const table of yield* connection.column(APP_TABLES))
       if ((yield* connection.rows(`SELECT 1 FROM main."${table.replace(/"/g, '""')}" LIMIT 1`)).length > 0)
@@ -87,6 +94,5 @@ export function* readMarks(connection: Connection): Steps<DatabaseMarks> {
   const pages = yield* connection.number('PRAGMA main.page_count');
   const freePages = yield* connection.number('PRAGMA main.freelist_count');
   const pageBytes = yield* connection.number('PRAGMA main.page_size');
-  const usedBytes = (pages - freePages) * pageBytes;
-  return { marks: [...new Set(marks)], usedBytes, hasRows: yield* hasRows(connection) };
+  return { marks: [...new Set(marks)], usedBytes: (pages - freePages) * pageBytes };
 }

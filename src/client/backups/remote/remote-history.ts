@@ -30,12 +30,14 @@ function vaultOf(account: BackupAccount, key: string): NonNullable<HistoryOption
 
 export class RemoteHistory {
   readonly history: History;
+  readonly key: string;
   readonly keyId: string;
   readonly #setups: Setups;
   readonly #control: CallOptions;
 
   constructor(options: HistoryOptions, account: BackupAccount | undefined, control: CallOptions) {
-    const vault = account && vaultOf(account, String(options.key));
+    this.key = String(options.key);
+    const vault = account && vaultOf(account, this.key);
     this.#setups = setupsOf({ ...options, vault, isKeyChecked: true });
     this.#control = control;
     this.history = historyOver(this.#setups);

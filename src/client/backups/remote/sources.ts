@@ -1,7 +1,7 @@
 /** Finds snapshots to restore from, under every key that the device has. */
 
 import { type Catalogue, describeEntry } from '../../history/catalogue.ts';
-import { type Entry, heldBy, isSameDevice, lineageOf } from '../../history/entry.ts';
+import { type Entry, isSameDevice, lineageOf, lineagesOf } from '../../history/entry.ts';
 import { Epoch, keyIdOf } from '../../history/format/epoch.ts';
 import { refuseUnknownKey } from '../../history/key-check.ts';
 import type { Snapshot } from '../../history/snapshot.ts';
@@ -44,30 +44,31 @@ async function findHistories(context: BackupsContext): Promise<StoredHistory[]> 
 }
 
 /**
- * Lists the devices' backups in one history. Under an earlier key, each device's newest snapshot stands for it.
- * Descent does not count there, because whoever has that key may have added a descendant to any snapshot.
+ * Lists the devices' backups in one history. Under an earlier key, a device's newest snapshot with data is listed even
+ * if it has a descendant, because whoever has that key may have added one to any snapshot.
  */
 function backupsIn({ catalogue, isCurrent }: StoredHistory): readonly Entry[] {
-  const { entries, backups, ancestry, keys } = catalogue;
-  const hasCurrentKey = ({ id }: Entry): boolean => isCurrent && keys.isCurrent(id);
+  const { entries, backups, claimedAncestry, keys } = catalogue;
   const offered = isCurrent
     ? backups
     : entries.filter((entry) => entry.status === 'ok' && !lineageOf(entry)?.replaced);
-  const held = heldBy(
-    catalogue,
-    isCurrent ? ancestry.heads.filter((id) => keys.isCurrent(id)) : ancestry.heads,
+  const { heads } = claimedAncestry;
+  const keptForData = lineagesOf(catalogue, heads).flatMap(({ held = [], heldForFiles = [] }) =>
+    held.filter((id) => !heldForFiles.includes(id)),
   );
-  const isSupersededBy = (entry: Entry, other: Entry): boolean =>
-    keyIdOf(other.id) === keyIdOf(entry.id) &&
-    keys.isBefore(entry.id, other.id) &&
-    other.record !== undefined &&
-    isSameDevice(lineageOf(other), lineageOf(entry));
+  const isEarlierDayOf = (entry: Entry, later: Entry): boolean =>
+    keyIdOf(later.id) === keyIdOf(entry.id) &&
+    keys.isBefore(entry.id, later.id) &&
+    later.record !== undefined &&
+    (!lineageOf(later)?.isEmpty || lineageOf(entry)?.isEmpty === true) &&
+    isSameDevice(lineageOf(later), lineageOf(entry));
   return offered.filter(
     (entry) =>
-      hasCurrentKey(entry) ||
+      (isCurrent && keys.isCurrent(entry.id)) ||
       entry.record === undefined ||
-      (held.includes(entry.id) && backups.includes(entry)) ||
-      !offered.some((other) => isSupersededBy(entry, other)),
+      heads.includes(entry.id) ||
+      keptForData.includes(entry.id) ||
+      !offered.some((later) => isEarlierDayOf(entry, later)),
   );
 }
 

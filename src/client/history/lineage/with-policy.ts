@@ -3,7 +3,7 @@
 import type { Catalogue } from '../catalogue.ts';
 import { union } from '../device-state.ts';
 import { type Entry, isSameDevice, lineageOf, lineagesOf } from '../entry.ts';
-import { clampTime, dayOf, type DataChange, type Lineage } from '../format/record.ts';
+import { clampTime, type DataChange, dayOf, type Lineage } from '../format/record.ts';
 import type { BackupPolicy } from '../writer/policy.ts';
 import { hasSameItems } from './contents.ts';
 import type { Base, Contents } from './descent.ts';
@@ -87,7 +87,9 @@ function isEmptySinceSetup(
 function dayCountOf({ entries }: Catalogue, { parent, nowMs }: Draft): number {
   const before = entries.find(({ id }) => id === parent?.id)?.record?.content;
   if (before === undefined) return 0;
-  return (before.lineage?.dayCount ?? 0) + Number(dayOf(before.timeMs) !== dayOf(clampTime(nowMs)));
+  const count = (before.lineage?.dayCount ?? 0) + Number(dayOf(before.timeMs) !== dayOf(clampTime(nowMs)));
+  // A thief may have chosen the parent's number.
+  return Math.min(count, Number.MAX_SAFE_INTEGER);
 }
 
 export function lineageWithPolicy(catalogue: Catalogue, policy: BackupPolicy, draft: Draft): Lineage {

@@ -6,6 +6,10 @@
 import type { Catalogue } from '../catalogue.ts';
 import { type Entry, isSameDevice, lineageOf } from '../entry.ts';
 import { dayOf, type Lineage, type SnapshotRecord } from '../format/record.ts';
+import { PIN_DAYS } from './pins.ts';
+
+/** The default `keepDays` of `Backups`. */
+export const KEEP_DAYS = 30;
 
 export interface Health {
   /** Tells whether the snapshot's manifest opens. */
@@ -33,7 +37,7 @@ interface Run {
  * cannot be used for this, because cloned devices share them.
  */
 interface Line {
-  readonly head: Lineage | undefined;
+  readonly head: SnapshotRecord;
   readonly days: Set<string>;
   /** Each device's runs so far, the most recently added first. */
   readonly runs: Map<string | undefined, Run[]>;
@@ -59,9 +63,11 @@ function keepDaysIn(
   byDefault: number,
 ): (lineage: Lineage | undefined) => number {
   const settings = entries.flatMap((entry) => (keys.isCurrent(entry.id) && lineageOf(entry)) || []);
+  // If the pruning device records its own number, that must not shorten the days of a device with an older release.
+  const unrecorded = settings.some(({ keepDays }) => keepDays) ? Math.max(byDefault, KEEP_DAYS) : byDefault;
   return (lineage) => {
     const recorded = settings.find((other) => other.keepDays && isSameDevice(other, lineage))?.keepDays;
-    return recorded ?? Math.max(byDefault, lineage?.keepDays ?? 0);
+    return recorded ?? Math.max(unrecorded, lineage?.keepDays ?? 0);
   };
 }
 
@@ -75,7 +81,10 @@ function extendLine(
   for (const ancestor of ancestors) {
     const lineage = lineages.get(ancestor);
     const taken = lines.get(ancestor);
-    if (taken === undefined || (!isSameDevice(taken.head, lineage) && isSameDevice(line.head, lineage)))
+    if (
+      taken === undefined ||
+      (!isSameDevice(taken.head.lineage, lineage) && isSameDevice(line.head.lineage, lineage))
+    )
       lines.set(ancestor, line);
   }
 }
@@ -86,7 +95,7 @@ function extendLine(
  */
 function daysSince(lineage: Lineage | undefined, { head, days }: Line, headKeepDays: number): number {
   if (days.size < headKeepDays) return days.size;
-  return Math.max(days.size, (head?.dayCount ?? 0) - (lineage?.dayCount ?? 0));
+  return Math.max(days.size, (head.lineage?.dayCount ?? 0) - (lineage?.dayCount ?? 0));
 }
 
 /**
@@ -114,14 +123,17 @@ export async function lastOfEachDay(
   for (const entry of entries) {
     const { id, status, record } = entry;
     if (status !== 'ok' || record === undefined) continue;
-    const { lineage } = record.content;
-    const line = lines.get(id) ?? { head: lineage, days: new Set<string>(), runs: new Map() };
+    const { lineage, timeMs } = record.content;
+    const line = lines.get(id) ?? { head: record.content, days: new Set<string>(), runs: new Map() };
     extendLine(lines, line, ancestry.continuedBy(id), lineages);
     const { day, continued } = runOf(record.content, line);
-    if (!line.days.has(day) && daysSince(lineage, line, keepDaysOf(line.head)) >= keepDaysOf(lineage)) continue;
+    const headKeepDays = keepDaysOf(line.head.lineage);
+    if (!line.days.has(day) && daysSince(lineage, line, headKeepDays) >= keepDaysOf(lineage)) continue;
     // Keep replaced data even beside a descendant of the same day, which has other data.
     if (lineage?.replaced) {
-      if (await health.opens(entry)) kept.add(id);
+      // If its device has stopped, another line takes it over only when it is old.
+      const isOld = line.days.size >= headKeepDays && dayOf(line.head.timeMs) - dayOf(timeMs) > PIN_DAYS;
+      if (!isOld && (await health.opens(entry))) kept.add(id);
       continue;
     }
     const hasDescendant = continued.has(id);

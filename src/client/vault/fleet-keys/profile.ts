@@ -6,7 +6,7 @@ import * as v from '#protocol/schema';
 import type { DeviceStores } from '../device-state/stores.ts';
 import { type LearnedFleet, type LearnFleetOptions, learnFleet } from './learn.ts';
 
-/** Which fleet an app trusts. It has `entry`, or `root` and `urls`. Other members are ignored. */
+/** Which fleet an app trusts. It has `entry`, or `root` and `urls`. An unknown member is an error. */
 export interface Profile {
   /** Your organisation, as the nodes know it. */
   readonly tenant: string;

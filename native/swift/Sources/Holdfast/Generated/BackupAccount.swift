@@ -462,7 +462,7 @@ extension BackupAccount {
   ///   - compressFiles: False stores files uncompressed. The database is always compressed.
   ///   - exclude: The files and folders to leave out, such as `cache` or `*.tmp`.
   ///   - followLinks: The paths in the folder that may be links to folders.
-  ///   - keepDays: For how many days each device's earlier backups are kept. By default 30.
+  ///   - keepDays: For how many days this device's earlier backups are kept. By default 30.
   ///   - appVersion: It is listed with each snapshot.
   ///   - isDatabaseKeyElsewhere: True if a new device gets that key by other means.
   ///   - getDatabaseKey: For an encrypted database: gives the key that opens it now. Each snapshot keeps that key.

@@ -804,6 +804,7 @@ public struct Loss: RawRepresentable, Sendable, Hashable {
   public static let secret = Self(rawValue: "secret")
   public static let severalBackups = Self(rawValue: "several-backups")
   public static let otherAccountData = Self(rawValue: "other-account-data")
+  public static let otherDeviceBackups = Self(rawValue: "other-device-backups")
 }
 
 /// A recovery method, or other data of an account.

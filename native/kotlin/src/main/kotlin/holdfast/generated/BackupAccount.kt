@@ -504,7 +504,7 @@ public class BackupAccount internal constructor(
      * @param compressFiles False stores files uncompressed. The database is always compressed.
      * @param exclude The files and folders to leave out, such as `cache` or `*.tmp`.
      * @param followLinks The paths in the folder that may be links to folders.
-     * @param keepDays For how many days each device's earlier backups are kept. By default 30.
+     * @param keepDays For how many days this device's earlier backups are kept. By default 30.
      * @param appVersion It is listed with each snapshot.
      * @param getDatabaseKey For an encrypted database: gives the key that opens it now. Each snapshot keeps that
      * key.

@@ -163,6 +163,7 @@ public data class Loss(public val value: String) {
         public val SECRET: Loss = Loss("secret")
         public val SEVERAL_BACKUPS: Loss = Loss("several-backups")
         public val OTHER_ACCOUNT_DATA: Loss = Loss("other-account-data")
+        public val OTHER_DEVICE_BACKUPS: Loss = Loss("other-device-backups")
     }
 }
 
