@@ -1,6 +1,7 @@
 /** Tests that the CLI's files can cancel a change and approve none, once the account has a recovery code. */
 import '../../client/backup-account/world.ts';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { HoldfastError } from '#protocol/base';
 import { ownerScalar } from '#protocol/client';
 import { PASSCODE } from '#protocol/registration';
 import { deleteKey } from '../../../src/backup/device/account/delete.ts';
@@ -13,7 +14,8 @@ import type { Session } from '../../../src/backup/device/account/session.ts';
 import type { Unlock } from '../../../src/backup/device/account/unlock.ts';
 import { checkKey, recordKeysOf } from '../../../src/backup/device/backups/key-check.ts';
 import { recordKeyOf } from '../../../src/backup/format/record.ts';
-import type { Vault } from '../../../src/client/index.ts';
+import { needsOwnerKey } from '../../../src/client/account/device/cancel-key.ts';
+import type { AccountReading, Vault } from '../../../src/client/index.ts';
 import { toBase64url, toHex } from '../../../src/protocol/base/bytes.ts';
 import { withLongTimeouts } from '../../client/backup-account/world.ts';
 import { answering, NEW_PIN, PIN, rotation, setUp, Terminal, typing, yes } from './terminal.ts';
@@ -147,4 +149,38 @@ test('a device that forgets a kept key is left with the cancel key', async () =>
   await laptop.run((session) => forgetKey(session, yes));
   expect(hasOwnerKey(laptop, key)).toBe(false);
   await expectVeto(laptop, other);
+});
+
+test('a deletion saves the owner key first, so that the veto outlives the code if it is interrupted', async () => {
+  const { laptop, key, other } = await withCode();
+  const deleting = vi.spyOn(Object.getPrototypeOf(other.account), 'delete');
+  onTestFinished(() => deleting.mockRestore());
+  const hadOwnerKey: boolean[] = [];
+  deleting.mockImplementation(async () => {
+    hadOwnerKey.push(hasOwnerKey(laptop, key));
+    throw new HoldfastError('no-quorum', 'the connection is lost');
+  });
+  await laptop.try((session) => deleteKey(session, [withPin]));
+  expect(hadOwnerKey).toEqual([true]);
+});
+
+test('the owner key is saved during a move, after a restore, and while an earlier key may have a method', () => {
+  const settled = {
+    methods: [{ id: 'code' }],
+    unmoved: 'nothing',
+    otherOwners: [],
+    conflicts: [],
+    isComplete: true,
+  };
+  const current = { owner: 'new', status: 'active', cancelKey: { scalar: '', method: 'code' } } as const;
+  const earlier = { owner: 'old', status: 'earlier' } as const;
+  const savedWith = (change: object) => {
+    const reading = { ...settled, ...change } as unknown as AccountReading;
+    return [current, earlier].filter((stored) => needsOwnerKey(stored, { reading }));
+  };
+  expect(savedWith({})).toEqual([]);
+  expect(savedWith({ unmoved: 'rest' })).toEqual([current]);
+  expect(savedWith({ conflicts: [{ kind: 'recovery-code' }] })).toEqual([current]);
+  expect(savedWith({ otherOwners: ['old'] })).toEqual([current, earlier]);
+  expect(savedWith({ isComplete: false })).toEqual([earlier]);
 });
