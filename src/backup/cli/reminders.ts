@@ -7,10 +7,11 @@ import { askForNew, confirmed, endWaiting } from '#platform/prompts';
 import { HoldfastError } from '#protocol/base';
 import { type Alert, alertsOf, describeAlert } from '../device/account/alerts.ts';
 import { addRecoveryCode } from '../device/account/methods.ts';
-import { changePasscode, checkPasscode } from '../device/account/passcode.ts';
+import { askAsReminder, changePasscode, checkPasscode } from '../device/account/passcode.ts';
 import { mayAskForPasscode } from '../device/account/reminder.ts';
 import { warnOf } from '../device/account/results.ts';
 import { readState, type Session } from '../device/account/session.ts';
+import type { Unlock } from '../device/account/unlock.ts';
 import type { CommonOptions } from './options.ts';
 import { byPasscode, byRecoveryCode, inAccount } from './unlock.ts';
 
@@ -59,7 +60,9 @@ async function askForPasscode(session: Session, reminder: Alert, options: Common
     await session.account.dismiss(reminder.id);
     return;
   }
-  if (await checkOrReplacePasscode(session, options)) print('That is your passcode.');
+  const how = byPasscode(undefined, options);
+  const asReminder = { ...how, ask: askAsReminder(session, how.ask) };
+  if (await checkOrReplacePasscode(session, options, asReminder)) print('That is your passcode.');
 }
 
 /**
@@ -70,9 +73,10 @@ async function askForPasscode(session: Session, reminder: Alert, options: Common
 export async function checkOrReplacePasscode(
   session: Session,
   options: CommonOptions & { readonly passcodeFd?: number },
+  how: Unlock = byPasscode(options.passcodeFd, options),
 ): Promise<boolean> {
   try {
-    await checkPasscode(session, byPasscode(options.passcodeFd, options));
+    await checkPasscode(session, how);
     return true;
   } catch (error) {
     if (!(error instanceof HoldfastError) || error.code !== 'wrong-passcode') throw error;

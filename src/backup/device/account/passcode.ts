@@ -1,12 +1,13 @@
 /** Sets the first passcode of a key, changes it, and begins again with a new key. */
 import type { ResetOrder } from '#client';
 import { choosePasscode } from '#client/internal';
-import type { NewSecretPrompt } from '#platform/prompts';
+import type { NewSecretPrompt, Prompt } from '#platform/prompts';
 import { fail, isoSeconds, toHex } from '#protocol/base';
 import { type BackupKey, recipientOf } from '../../format/key.ts';
 import type { ConfirmLoss } from '../ui.ts';
 import { leaveV1Fleet, refuseV1Fleet } from '../v1/fleet.ts';
 import { ownerNameOf, recipientsIn, usedKey } from './recipient.ts';
+import { mayAskForPasscode } from './reminder.ts';
 import { expectDone, HAS_OTHER_KEY, HELD_ELSEWHERE } from './results.ts';
 import { EARLIER_PASSCODE, readState, requireWritable, type Session } from './session.ts';
 import { type Unlock, unlock, unlockWithKey } from './unlock.ts';
@@ -132,6 +133,24 @@ export async function checkPasscode(session: Session, how: Unlock): Promise<void
   if (actions.includes('checkPasscode')) expectDone(await session.account.checkPasscode(await how.ask()));
   else await unlock(session, how);
 }
+
+/**
+ * Makes a reminder's prompt read the account again once the person has answered. The prompt may have been open for
+ * hours, and the answer must not use one of the last guesses.
+ * @returns a prompt that throws `not-allowed` if the reminder may no longer ask
+ */
+export function askAsReminder(session: Session, ask: Prompt): Prompt {
+  const ifStillAllowed = async <T>(answer: T): Promise<T> => {
+    const { alerts } = await readState(session);
+    if (alerts.some((alert) => alert.kind === 'passcode-reminder' && mayAskForPasscode(alert))) return answer;
+    return fail('not-allowed', NOT_CHECKED);
+  };
+  const { raw } = ask;
+  return Object.assign(() => ask().then(ifStillAllowed), raw && { raw: () => raw().then(ifStillAllowed) });
+}
+
+const NOT_CHECKED =
+  'your answer was not checked, because a guess was used or the account has changed meanwhile. Run: holdfast status';
 
 export async function storePasscode(
   session: Session,
