@@ -173,6 +173,8 @@ export const texts = {
     named: (recipient: string) => `Name of this key: ${shortRecipient(recipient)}`,
     date: (atMs: number) =>
       `Printed on ${fullDate(atMs)}. This sheet opens all backups up to then, except those from before a reset.`,
+    incomplete: (atMs: number) =>
+      `Printed on ${fullDate(atMs)}. The vault has lost a record of your account. If your key was ever replaced, this sheet may not open the backups from before, so keep your older sheets.`,
     earlier: 'An earlier key, for older backups',
     warnings: [
       'Whoever has it opens your backups without the vault, and without your sign-in.',

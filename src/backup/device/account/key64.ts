@@ -86,13 +86,22 @@ export function readBackupKey(typed: string): BackupKey {
 
 /** Reads one backup key, or the lines of a sheet that `holdfast key` has printed. @throws `malformed` */
 export function readBackupKeys(typed: string): readonly [BackupKey, ...BackupKey[]] {
-  const [first = '', ...earlier] = typed.split('\n').filter((line) => WHOLE_KEY.test(line.trim()));
+  const lines = typed.split('\n').map((line) => line.trim());
+  const [first = '', ...earlier] = lines.filter(resemblesKey);
+  if (earlier.length > 0) return [readBackupKey(first), ...earlier.map(readBackupKey)];
   // One key may be wrapped, or stand inside a message.
-  if (earlier.length === 0) return [readBackupKey(first || typed)];
-  return [readBackupKey(first), ...earlier.map(readBackupKey)];
+  return [readBackupKey(lines.find((line) => WHOLE_KEY.test(line)) ?? typed)];
 }
 
 const WHOLE_KEY = /^(AGE-SECRET-KEY-PQ-1\w{58}|([0-9a-f]{4}[ -]?){16})$/i;
+
+/** Accepts a mistyped key too. If its line were skipped, an earlier key of the sheet would count as the current one. */
+function resemblesKey(line: string): boolean {
+  if (line.toUpperCase().startsWith(HYBRID)) return true;
+  const symbols = asSymbols(line).replace(/[\s-]/g, '');
+  const digits = symbols.replace(/[^0-9A-F]/g, '');
+  return digits.length >= DIGITS - 2 * GROUP && symbols.length - digits.length <= GROUP;
+}
 
 /**
  * Refuses to replace the device's key, and names the option that allows it.

@@ -8,6 +8,7 @@ import { Busy, Button, Page } from '../components/page.tsx';
 import { Failure, UserError, useTask } from '../components/task.tsx';
 import { Unlock } from '../components/unlock.tsx';
 import { requireDone } from '../results.ts';
+import { type Sheet, sheetFor } from '../sheet.ts';
 import { texts } from '../texts.ts';
 import { isUnlocked, mayBeForgotten } from '../use-account.ts';
 import { AddPasskey } from './add-passkey.tsx';
@@ -15,7 +16,7 @@ import { ChoosePasscode } from './choose-passcode.tsx';
 import { Contacts } from './contacts.tsx';
 import { Move } from './move.tsx';
 import { Overview } from './overview.tsx';
-import { PrintedKey, type Sheet, sheetFor } from './printed-key.tsx';
+import { PrintedKey } from './printed-key.tsx';
 import { WriteDownCode } from './recovery-code.tsx';
 
 type Action = keyof typeof texts.change;

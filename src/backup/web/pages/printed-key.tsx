@@ -1,37 +1,11 @@
 /** The sheet to print: the backup key, the keys that rotations have replaced, and the date. */
-import type { BackupAccount } from '#client';
-import { recipientOf } from '../../format/key.ts';
-import { now } from '../clock.ts';
 import { useApp } from '../components/context.ts';
 import { Actions, Button, Notice, Page } from '../components/page.tsx';
 import { QrCode } from '../components/qr-code.tsx';
-import { secretOf } from '../files/keys.ts';
+import type { NamedKey, Sheet } from '../sheet.ts';
 import { texts } from '../texts.ts';
 
 const strings = texts.printedKey;
-
-interface NamedKey {
-  readonly digits: string;
-  /** The key's recipient, whose start is its name. A backup's header has it too, so a restore can name its key. */
-  readonly recipient: string;
-}
-
-export interface Sheet {
-  readonly current: NamedKey;
-  readonly earlier: readonly NamedKey[];
-  readonly atMs: number;
-}
-
-/** @throws if the vault does not give the earlier keys: a sheet without them would not open the earlier backups */
-export async function sheetFor(account: BackupAccount, key: string): Promise<Sheet> {
-  const isRotated = (await account.lastReading())?.rotation !== 'none';
-  const earlier = isRotated ? await (await account.vault()).earlierKeys(key) : [];
-  return { current: await named(key), earlier: await Promise.all(earlier.map(named)), atMs: now() };
-}
-
-async function named(digits: string): Promise<NamedKey> {
-  return { digits, recipient: await recipientOf(secretOf(digits)) };
-}
 
 function Digits({ digits }: Pick<NamedKey, 'digits'>) {
   return (
@@ -48,7 +22,7 @@ interface PrintedKeyProps {
   readonly onDone: () => void;
 }
 
-export function PrintedKey({ sheet: { current, earlier, atMs }, onDone }: PrintedKeyProps) {
+export function PrintedKey({ sheet: { current, earlier, isComplete, atMs }, onDone }: PrintedKeyProps) {
   const { name } = useApp().session;
   return (
     <Page title={strings.title} lead={strings.lead}>
@@ -56,7 +30,7 @@ export function PrintedKey({ sheet: { current, earlier, atMs }, onDone }: Printe
         <Digits digits={current.digits} />
         <QrCode text={current.digits} label={strings.qr} />
         <p class="small">{strings.named(current.recipient)}</p>
-        <p>{strings.date(atMs)}</p>
+        <p>{isComplete ? strings.date(atMs) : strings.incomplete(atMs)}</p>
         <p class="printed">{texts.protect.code.paper(name, location.origin + location.pathname)}</p>
       </section>
       {earlier.map((key) => (
