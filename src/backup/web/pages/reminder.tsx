@@ -19,6 +19,9 @@ export function Reminder() {
   const keypad = useKeypad();
   const task = useTask();
   const check = async () => {
+    // The page may have been open for hours, and the answer must not use one of the last guesses.
+    const now = await account.refresh();
+    if (mayBeForgotten(now) || !now.alerts.some(({ kind }) => kind === 'passcode-reminder')) return;
     const result = await account.unlock({ passcode: typed });
     if (result.kind === 'wrong') return;
     if (result.kind !== 'done') throw errorOf(result);
