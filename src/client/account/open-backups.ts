@@ -1,7 +1,8 @@
 /** Lets the open `Backups` objects of an account take part in signing out, and in turning backups off. */
+
+import type { Device } from './device/device.ts';
 import type { ConfirmOptions } from './options.ts';
 import type { ActionResult } from './results.ts';
-import type { AccountRunner } from './runner.ts';
 
 /** The part of a `Backups` object that the account uses. */
 export interface OpenFolder {
@@ -17,11 +18,17 @@ const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
 const UNCHECKED =
   'The latest changes on this device may have no backup. If you sign out now, all that is only on this device is lost for good.';
 
+/** The part of `AccountRunner` that reads and changes the device's notes. */
+interface DeviceAccess {
+  peek(): Promise<Device>;
+  inTurn(work: (device: Device) => Promise<void>, signal: AbortSignal | undefined): Promise<void>;
+}
+
 export class OpenBackups {
   readonly all = new Set<OpenFolder>();
-  readonly #account: Pick<AccountRunner, 'peek' | 'inTurn'>;
+  readonly #account: DeviceAccess;
 
-  constructor(account: Pick<AccountRunner, 'peek' | 'inTurn'>) {
+  constructor(account: DeviceAccess) {
     this.#account = account;
   }
 

@@ -3,7 +3,6 @@ import { fail } from '#protocol/base';
 import type { FileSystem } from '../../history/files/file-system.ts';
 import { parentOf, unlessFailing } from '../../history/files/restore-files.ts';
 import type { SnapshotInfo } from '../../history/types.ts';
-import type { BackupsPlatform } from '../context.ts';
 import type { BackupsOptions } from '../options.ts';
 
 /**
@@ -41,6 +40,12 @@ export function databaseOf(path: string): string {
   return path.slice(0, path.length - suffix.length);
 }
 
+/** The part of `BackupsPlatform` that decides where files go. */
+interface LayoutPlatform {
+  readonly files: () => FileSystem;
+  readonly isConfined?: boolean | undefined;
+}
+
 export class Layout {
   readonly folder: string;
   readonly main: MainFile;
@@ -76,7 +81,7 @@ export class Layout {
     folder: string,
     database: string | undefined,
     { exclude = [], followLinks = [] }: Pick<BackupsOptions, 'exclude' | 'followLinks'>,
-    { files, isConfined }: Pick<BackupsPlatform, 'files' | 'isConfined'>,
+    { files, isConfined }: LayoutPlatform,
   ) {
     const path = database ?? `${folder}/${MARKS_FILE}`;
     const root = path.startsWith(`${folder}/`) ? folder : parentOf(path);
