@@ -67,7 +67,9 @@ function testCommandAndNewUser(): void {
   test('the CLI re-uploads its passcode from after the snapshot, and the recovery code restores its next backup', async () => {
     await stored.succeeds('setup --profile fleet/profile.json --user alice --home new');
     await stored.restores('alice.backup --home new --passcode-fd 3', PASSCODE);
-    await stored.succeeds('status --home alice');
+    const { code, out } = await stored.holdfast('status --json --home alice');
+    // Where the restore has left few guesses, the exit code says that the key is at risk.
+    expect(code).toBe(JSON.parse(out).guessesLeft <= 5 ? 10 : 0);
     await stored.restores('alice.backup --home new --passcode-fd 3', PASSCODES.second);
     await stored.succeeds('backup files --to alice.next --home alice');
     await stored.restores('alice.next --home new --recovery-code-fd 3', stored.read('alice.code'));

@@ -54,7 +54,12 @@ describe.runIf(isCommit(OLD))('a fleet whose tokens are all replaced', () => {
     ]);
     return {
       backUp: () => run(0, ['backup', at('files'), '--to', at(`backup-${user}`)], { passcode }),
-      status: async () => JSON.parse(await run(0, ['status', '--json'])) as { guessesLeft: number },
+      async status() {
+        const { code, out, err } = await new Device(at(home)).run(['status', '--json'], {}, program);
+        // The exit code is 10 while the key is at risk.
+        expect([0, 10], err).toContain(code);
+        return JSON.parse(out) as { guessesLeft: number };
+      },
       guessWrongly: async (times: number) => {
         for (let i = 0; i < times; i += 1) await run(WRONG_PASSCODE, restore, { passcode: `31415${i}` });
       },

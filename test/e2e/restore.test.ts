@@ -146,7 +146,7 @@ describe.each(['pinned', 'over-the-air'] as const)('a fleet that is %s', { timeo
   });
 
   test('gets back a key rotation made after the snapshot, from the device that made it', async () => {
-    await onDevice('laptop', ['status']);
+    await new Device(at('laptop')).json(['status']);
     await setUp('tablet');
     const restore = ['restore', at('backup'), '--to', at('again')];
     expect(await new Device(at('tablet')).run(restore, { passcode })).toMatchObject({ code: 3 });
