@@ -28,8 +28,10 @@ async function mayHaveKeysElsewhere(device: Device): Promise<boolean> {
   return device.notes.reading === undefined || (await hasUnassignedKeys(device)) || hasOtherUserIds(device);
 }
 
-async function hasOtherUserIds({ session, notes: { reading } }: Device): Promise<boolean> {
-  return reading !== undefined && session.otherUserIds.existFor(await session.recordId(), reading);
+async function hasOtherUserIds({ session, keys, notes: { reading } }: Device): Promise<boolean> {
+  // Do not search a key store that cannot be read, because a sign-out is the way to repair it.
+  if (keys === undefined || reading === undefined) return false;
+  return session.otherUserIds.existFor(await session.recordId(), reading);
 }
 
 export async function signOut(device: Device, options: ConfirmOptions): Promise<ActionResult> {
