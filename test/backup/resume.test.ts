@@ -244,7 +244,9 @@ it.each([
     return sync.call(this);
   });
   await restoreWithSync(script, path('back'), Infinity);
-  const staged = readdirSync(path('back'), { recursive: true }).map((name) => path('staging', String(name)));
+  // A link cannot be opened, so the sync of its folder stands for it.
+  const names = readdirSync(path('back'), { recursive: true }).filter((name) => name !== 'link');
+  const staged = names.map((name) => path('staging', String(name)));
   expect(staged.length).toBeGreaterThanOrEqual(FILES);
   expect(synced).toEqual(expect.arrayContaining([...staged, path('staging')]));
   expect(synced.slice(-2)).toEqual([path('back'), root]);

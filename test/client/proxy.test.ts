@@ -163,8 +163,9 @@ it.each(['/silent', '/half'])('a signal and close end a request to %s', async (p
 });
 
 it("a bundled ES module trusts a fleet's authority, and hashes a passcode where crypto.argon2 throws", async () => {
-  const contents = `import { checkPlatform } from './src/client/index.ts';
-    import { fetchWith, nativeArgon2id } from './src/client/platforms/node/index.ts';
+  const contents = `import { checkPlatform } from './src/client/vault/check-platform.ts';
+    import { nativeArgon2id } from './src/client/platforms/node/argon2id.ts';
+    import { fetchWith } from './src/client/platforms/node/index.ts';
     await checkPlatform(nativeArgon2id);
     console.log(await (await fetchWith(process.env.CA).fetch('${SECURE}', {})).text());`;
   const stdin = { contents, resolveDir: join(import.meta.dirname, '../..') };

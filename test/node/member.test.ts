@@ -202,9 +202,11 @@ describe('a node', () => {
   it('schedules the lock as soon as the last guess is counted', async () => {
     node.dueMs.length = 0;
     for (const attempt of [1, 2]) await guess(attempt);
-    expect(node.dueMs).toEqual([]);
+    // The progress of a delay is due later.
+    const dueNow = () => node.dueMs.filter((atMs) => atMs <= node.bench.now.wallMs);
+    expect(dueNow()).toEqual([]);
     await guess(3);
-    expect(node.dueMs.length).toBeGreaterThan(0);
+    expect(dueNow().length).toBeGreaterThan(0);
     expect(await node.store.due(node.bench.now.wallMs, 1)).toEqual([deal.registration.slot]);
   });
 
