@@ -51,7 +51,7 @@ it("createPasskey works with only an attestation object, as Apple's framework re
 
 it('createPasskey refuses a PRF value that is a string', async () => {
   const authenticator = Object.assign(new SoftwareAuthenticator(), { prf: 'text' });
-  await expect(create(authenticator)).rejects.toEqual(refused('passkey-unsuitable', 'must be 32 bytes'));
+  await expect(create(authenticator)).rejects.toEqual(refused('passkey-unsuitable', 'the wrong length'));
 });
 
 it.each<['ES256' | 'EdDSA' | 'RS256', Forged, string]>([

@@ -124,7 +124,7 @@ describe('a device with a key of 64 digits', () => {
     }
     await expect(
       restoreWithKey64(join(root, 'store'), join(root, 'back'), async () => mistyped(digits, 0), silent),
-    ).rejects.toThrow('a digit');
+    ).rejects.toThrow('mistyped: compare its group 1');
   });
 
   it('can use a key that its owner already has', async () => {

@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 
 const BACKUP = join(import.meta.dirname, '../../../src/backup');
-const LOW_LEVEL = /\.client\b|\b(Vault|Passkey)Client\b|[{,] client\b[\w, ]*}(: Vault| = [\w.]*vault)/;
+const LOW_LEVEL = /\b(Vault|Passkey)Client\b|\bclientOf\b[^;]*from '#client\/internal'/;
 
 test('only the code for fleets of release 0.1 uses the low-level client', () => {
   const files = globSync('{cli,device,web}/**/*.{ts,tsx}', { cwd: BACKUP });

@@ -162,10 +162,11 @@ function asDigests(lineage: object): Id[] {
  * damaged, so a forgotten device with such a release would prune the other devices' backups.
  */
 export function encodeRecord({ lineage, ...record }: Required<SnapshotRecord>): Uint8Array {
+  const { device, continues, ...rest } = lineage;
   const text = serialiseRecord(schema, {
     ...record,
     timeMs: clampTime(record.timeMs),
-    accepted: [...record.accepted, ...asDigests({ ...lineage, isDefault: true })],
+    accepted: [...record.accepted, ...asDigests({ device, continues, isDefault: true, ...rest })],
   });
   return utf8(text.padEnd(paddedSize(text.length + TAG_BYTES, PADDING_STEP) - TAG_BYTES));
 }
