@@ -274,8 +274,13 @@ describe('a page of an origin that is not configured', () => {
 
   it('is told that the nodes do not allow its origin, if only the account service does', async () => {
     const origin = named(elsewhere.origin);
-    const acting = act(await open({ ...elsewhere, origin }), { user: 'alice', passcode: '83120465' });
-    await expect(acting).rejects.toThrow(`"public.origins" must list ${origin}`);
+    const given = { order: told(), ca: readFileSync(fleet.profile.caFile, 'utf8') };
+    const statusIn = (page: Page) =>
+      page.evaluate(({ order, ca }) => globalThis.readStatusInPage(order, ca), given);
+    expect(await statusIn(await open(home))).toBe('nothing');
+    await expect(statusIn(await open({ ...elsewhere, origin }))).rejects.toThrow(
+      `"public.origins" must list ${origin}`,
+    );
   });
 
   it('cannot call a node even with a stolen access token', async () => {

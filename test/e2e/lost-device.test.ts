@@ -250,8 +250,10 @@ it.runIf(isCommit(LAST_RELEASE.commit))(
     const release = checkOut(LAST_RELEASE.commit);
     const oldApp = (...args: string[]) => app(release, fleets.profiles.before, 'erin', ...args);
     const laptop = await device('erin');
-    const oldCommand = async (args: string[], secrets: Secrets) =>
-      expect(await laptop.run(args, secrets, [join(release, 'src/cli/main.ts')])).toMatchObject({ code: 0 });
+    async function oldCommand(args: string[], secrets: Secrets) {
+      const { code, err } = await laptop.run(args, secrets, [join(release, 'src/cli/main.ts')]);
+      expect(code, err).toBe(0);
+    }
     await oldCommand(backUp('erin', 'first'), { passcode: PIN });
     await oldApp(PIN, 'secret', 'before');
     await laptop.json(['rotate', '--yes'], BOTH);

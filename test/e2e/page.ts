@@ -5,6 +5,7 @@
 import { HoldfastError, Secret } from '#protocol/base';
 import { parseEntry } from '#protocol/fleet';
 import { clientKeyJwk, KDF_MIN, PASSCODE } from '#protocol/registration';
+import { connect as connectVault } from '../../src/client/platforms/browser/index.ts';
 import { openBrowserStores } from '../../src/client/platforms/browser/stores.ts';
 import { memoryPendingStore, type PendingStore } from '../../src/client/vault/device-state/pending-store.ts';
 import { generateClientKey } from '../../src/client/vault/login/client-key.ts';
@@ -105,10 +106,25 @@ declare global {
   /** The test calls this function in the page. */
   var keepInPage: typeof keep;
   /** The test calls this function in the page. */
+  var readStatusInPage: typeof readStatus;
   var actInPage: typeof act;
   /** The directives of the content security policy that something here violated. */
   var violations: string[];
 }
+/** Reads the status through `connect`, as an app does. */
+async function readStatus(
+  { accounts, tenant, line }: Omit<Order, 'user' | 'passcode'>,
+  ca: string,
+): Promise<string> {
+  const vault = await connectVault({
+    profile: { tenant, entry: line, ca, allowSimulated: true },
+    login: async ({ nonce }) => (await fetch(`${accounts}/login?user=nobody&nonce=${nonce}`)).text(),
+    patienceMs: 200,
+  });
+  return (await vault.status()).kind;
+}
+
+globalThis.readStatusInPage = readStatus;
 globalThis.actInPage = act;
 globalThis.keepInPage = keep;
 globalThis.usePasskeyInPage = usePasskey;

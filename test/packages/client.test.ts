@@ -196,7 +196,7 @@ describe('a program that uses the client package', () => {
       'opened\n',
     );
     expect(execFileSync(node, [join(project, 'nodenext/verify.js')], { encoding: 'utf8' })).toMatch(
-      /^bad [1-9]/,
+      /^unknown [1-9]/,
     );
   });
 
@@ -229,8 +229,8 @@ describe('a program that uses the client package', () => {
       console.log(Object.keys(sdk).join(' '), 'client' in (await new MemoryFleet().connect('alice')));`;
     const { stdout } = await run(NODE_22, ['--input-type=module', '-e', program], { cwd: project });
     expect(stdout).toBe(
-      'BackupAccount HoldfastError Vault connect generateKey groupChanges isRetryable jsonAuthenticators loadFleetKeys ' +
-        'memoryTexts memoryTrustStore nextReminder openBackupAccount parseResetOrder false\n',
+      'AccountManager BackupAccount HoldfastError LearnedFleet Secret Vault connect generateKey groupChanges isRetryable ' +
+        'jsonAuthenticators loadFleetKeys memoryTexts memoryTrustStore nextReminder openBackupAccount parseResetOrder false\n',
     );
   });
 
@@ -358,7 +358,7 @@ describe('the client package, bundled for a page,', () => {
     `import { ${names.join()} } from '@holdfast/client'; globalThis.sdk = [${names.join()}];`;
 
   it.each([
-    [96, 'with `connect`', ['connect', 'generateKey']],
+    [97, 'with `connect`', ['connect', 'generateKey']],
     [126, 'with `openBackupAccount`', ['openBackupAccount']],
   ])('is at most %i KB %s, and has no WebAssembly', async (limit, _, names) => {
     const { bytes, text } = await bundled(used(names));
