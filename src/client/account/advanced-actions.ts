@@ -18,6 +18,7 @@ import {
   type OwnerKey,
   resumeChanges,
 } from './actions/owner-keys.ts';
+import { withdrawReset } from './actions/reset.ts';
 import { resetClaim } from './actions/reset-order.ts';
 import { readSecrets, setSecret } from './actions/secrets.ts';
 import { requestDeletion } from './actions/turn-off.ts';
@@ -169,6 +170,17 @@ export abstract class AdvancedActions {
       options.signal,
       (context) => requestDeletion(context, options),
     );
+  }
+
+  /**
+   * Withdraws the reset that this device has requested, without the key: the device forgets its handle. A copy of the
+   * handle can still finish it, until a device with the key cancels the request, or it expires.
+   * @returns `done`; `state-changed` if this device has no pending reset
+   * @example
+   * await account.withdrawReset();
+   */
+  withdrawReset({ signal }: CallOptions = {}): Promise<ActionResult> {
+    return this.#runner.act(['withdraw reset'], signal, withdrawReset);
   }
 
   /**

@@ -56,6 +56,8 @@ export interface ResultDetails {
   readonly cancellations?: readonly CancelResult[];
   /** For `unlock`: how many nodes gave false answers. Tell the operator if there are any. */
   readonly liars?: number;
+  /** For `unlock` with too few contacts: how many different contacts of the account the codes are from. */
+  readonly acceptedCodes?: number;
   /** For `turnOff` and `requestDeletion`: each recovery method, with the time that it must still wait. */
   readonly deletions?: readonly Deletion[];
   /** For a rotation that has activated its key: the recovery methods that no longer work. */

@@ -13,6 +13,7 @@ export { readSecrets, setSecret } from './changes/secrets.ts';
 export { addPasskey, store, storeCode } from './changes/store.ts';
 export { announceDeletion, finishDeletion } from './deletion/by-handle.ts';
 export { deleteAccount, deleteWithKey } from './deletion/delete.ts';
+export { saveReset } from './deletion/saved-reset.ts';
 export { finishStartOver, pendingStartOver, startOver } from './deletion/start-over.ts';
 export { dismissConflicts } from './fleet-restore/records.ts';
 export { move } from './move/move.ts';

@@ -46,6 +46,7 @@ export function generateKey(): string {
 }
 
 const clients = new WeakMap<Vault, PasskeyClient>();
+const connections = new WeakMap<Vault, Connection>();
 
 /**
  * Returns the low-level client of a vault. It is no member of `Vault`, because with it an app could spend guesses and
@@ -53,6 +54,12 @@ const clients = new WeakMap<Vault, PasskeyClient>();
  */
 export function clientOf(vault: Vault): PasskeyClient {
   return clients.get(vault) as PasskeyClient;
+}
+
+/** Makes this device forget the reset that it has requested. It sends no request. */
+export function forgetStartOver(vault: Vault, options: CallOptions): Promise<void> {
+  const connection = connections.get(vault) as Connection;
+  return connection.inTurnHere(options, async (account) => (await changes()).saveReset(account, undefined));
 }
 
 /**
@@ -83,6 +90,7 @@ export class Vault extends RecoveryCalls {
     super(connection, learned);
     const { client } = device.account();
     clients.set(this, client);
+    connections.set(this, connection);
     this.entry = entry;
     this.fleet = fleet;
     this.otherFleets = newestFirst(fleetsBeside(entry, fleet.fleet.id));

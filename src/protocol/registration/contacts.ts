@@ -49,7 +49,7 @@ function codesIn(message: string): readonly string[] {
 
 /** @throws `malformed` if it is mistyped */
 function scalarOf(code: string): bigint {
-  const input = readRecoveryCode(code);
+  const input = readRecoveryCode(code, 'contact’s code');
   return scalarFromSeed(
     hkdf(sha256, input.reveal(), undefined, utf8('holdfast/v1/contact'), SCALAR_SEED_BYTES),
   );

@@ -104,29 +104,30 @@ function codeIn(typed: string): string {
  * Reads a recovery code that a person typed. It ignores case, spaces and dashes, and reads I, L and O as the
  * digits that they look like. It finds the code in a message or a link.
  * @param typed the code as the person typed it
+ * @param name what the errors call the code
  * @returns the OPRF input, 30 bytes, for `VaultClient.recover` or `deposit`
  * @throws `malformed`, naming the place of the mistake if it is known, and never a character of the code
  */
-export function readRecoveryCode(typed: string): Secret<Uint8Array> {
+export function readRecoveryCode(typed: string, name = 'recovery code'): Secret<Uint8Array> {
   const text = codeIn(typed);
   const symbols = symbolsOf(text);
   const strange = symbols.indexOf(-1);
   if (strange >= 0) {
-    return fail('malformed', 'a recovery code has only digits and letters, and never a U', {
+    return fail('malformed', `a ${name} has only digits and letters, and never a U`, {
       group: groupOf(strange),
       place: positionInGroup(strange),
     });
   }
   if (symbols.length !== SYMBOLS)
-    return fail('malformed', `a recovery code has ${SYMBOLS} characters`, { got: symbols.length });
+    return fail('malformed', `a ${name} has ${SYMBOLS} characters`, { got: symbols.length });
   const syndromes = syndromesOf(symbols);
   if (syndromes.some((value) => value !== 0)) {
     const suspect = singleError(syndromes);
     return suspect === undefined
-      ? fail('malformed', 'this recovery code is mistyped in more than one place: compare it with the paper')
+      ? fail('malformed', `this ${name} is mistyped in more than one place: compare it with the paper`)
       : fail(
           'malformed',
-          `this recovery code is mistyped, probably in group ${groupOf(suspect)}: compare it with the paper`,
+          `this ${name} is mistyped, probably in group ${groupOf(suspect)}: compare it with the paper`,
           {
             group: groupOf(suspect),
           },

@@ -204,6 +204,24 @@ describe('actions that can lose something', () => {
     });
   });
 
+  test('a device without the key withdraws its reset, and a new request waits in full', async () => {
+    const { fresh, memory } = await turnedOn();
+    await fresh.account.requestReset();
+    expect((await fresh.account.withdrawReset()).kind).toBe('done');
+    memory.advance(8 * DAY_MS);
+    expect(await fresh.account.refresh()).toMatchObject({
+      screen: 'needs-unlock',
+      alerts: [{ kind: 'pending-change', isOwn: true, isUrgent: false }],
+    });
+    const finish = () => fresh.account.finishReset({ passcode: '55190273' }, { accept: ['backups'] });
+    expect((await finish()).kind).toBe('state-changed');
+    expect((await fresh.account.withdrawReset()).kind).toBe('state-changed');
+    await fresh.account.requestReset();
+    expect((await finish()).kind).toBe('wait');
+    memory.advance(8 * DAY_MS);
+    expect((await finish()).kind).toBe('done');
+  });
+
   test('turnOn after turnOff makes a new key, and keeps the old one for restores', async () => {
     const { phone, second, key } = await turnedOn();
     await phone.account.turnOff({ accept: ['backups'] });

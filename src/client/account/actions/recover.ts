@@ -182,6 +182,7 @@ async function askContacts(context: ActionContext, codes: readonly string[]): Pr
       throw new EarlyResult({
         kind: 'refused',
         reason: 'too-few-contacts',
+        acceptedCodes: got.accepted,
         message: `You need the codes of ${counted(got.needed, 'contact', 'contacts')}, and have ${got.accepted}.`,
       });
     case 'cancelled':

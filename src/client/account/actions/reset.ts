@@ -1,4 +1,5 @@
-/** Requests a reset, or takes over that of another device. `BackupAccount` documents this action. */
+/** Requests a reset, takes over that of another device, or withdraws it. `BackupAccount` documents these actions. */
+import { forgetStartOver } from '../../vault/vault.ts';
 import type { ActionContext } from '../refresh.ts';
 import { type ActionResult, STATE_CHANGED } from '../results.ts';
 import { formatTime } from '../state/messages.ts';
@@ -27,5 +28,27 @@ export async function requestReset(
     kind: 'done',
     handle: reset.handle,
     message: `Reset requested. You can finish it on ${formatTime(reset.untilMs)}.`,
+  };
+}
+
+/** Only a key can cancel an announcement. But nobody can finish it without its handle, so forgetting that ends it. */
+export async function withdrawReset({
+  device,
+  vault,
+  reading,
+  signal,
+}: ActionContext): Promise<ActionResult> {
+  if (reading.resetAtMs === undefined) return STATE_CHANGED;
+  await forgetStartOver(vault, { signal });
+  // The nodes still list the request, and it must not turn into an alert about a stranger's.
+  const announced = reading.requests.flatMap(({ isOwn, digests }) => (isOwn ? digests : []));
+  await device.note({
+    resetHandle: undefined,
+    ownReset: undefined,
+    ownChanges: [...(device.notes.ownChanges ?? []), ...announced],
+  });
+  return {
+    kind: 'done',
+    message: 'Your reset is withdrawn. Your other devices show the request until you unlock, or it expires.',
   };
 }

@@ -50,7 +50,8 @@ const FIXED_MESSAGES = {
     'Somebody has asked for your key with the help of your contacts, and may have it now. If that was not you, replace your key as after a lost device.',
   'left-software-fleet':
     'Your key has moved to new servers, but the disks of the old ones could still reveal it. Choose a new passcode to replace your key.',
-  'passcode-locked': 'Your passcode no longer opens your backups. Choose a new one.',
+  'passcode-locked':
+    'Your passcode no longer opens your backups. Choose a new one. If somebody else has used up its guesses, change your account’s password first.',
   'no-recovery-method':
     'Backups are paused, because nothing would open them on a new device. Add a recovery code or a passkey, or choose a passcode.',
   'outdated-fleet-keys':
