@@ -141,12 +141,14 @@ function conversion(type: NamedType, isSent: boolean): Lines {
   return decoder(names.map((name) => `${name} = try ${decoded(name)}`));
 }
 
-const kindOf = (type: Type): Type['kind'] => ('of' in type ? type.of : type).kind;
+const kindOf = (type: Type): Type['kind'] => ('of' in type ? kindOf(type.of) : type.kind);
 const isCallback = (type: Type): boolean => kindOf(type) === 'callback';
 /** An object of the app, which the script reaches through one callback. */
 const isAppObject = (type: Type): boolean => ['keyStore', 'database'].includes(kindOf(type));
 
 function callbackAssignment(name: string, type: Type): Lines {
+  if (isAppObject(type) && 'of' in type && type.of.kind === 'list')
+    return [`call.callbackLists["${name}"] = ${name}?.map { $0.callback() }`];
   if (isAppObject(type)) return [`call.callbacks["${name}"] = ${name}${'of' in type ? '?' : ''}.callback()`];
   if ('isState' in type) return [`call.callbacks["${name}"] = states.callback`];
   if (!isCallback(type)) return [];

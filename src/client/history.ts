@@ -5,6 +5,7 @@
 export type { Backups } from './backups/backups.ts';
 export type {
   AppDatabase,
+  AppDatabases,
   BackupsActionOptions,
   BackupsCallOptions,
   BackupsOptions,

@@ -1,5 +1,6 @@
 /** Lets the open `Backups` objects of an account take part in signing out, and in turning backups off. */
 
+import { baseNameOf } from '../history/format/manifest.ts';
 import type { Device } from './device/device.ts';
 import type { ConfirmOptions } from './options.ts';
 import type { ActionResult } from './results.ts';
@@ -11,9 +12,6 @@ export interface OpenFolder {
   beforeSignOut(options: ConfirmOptions): Promise<ActionResult | undefined>;
   afterTurnOff(): Promise<void>;
 }
-
-/** Identifies a folder by the last part of its path, because iOS changes the rest at each update of the app. */
-const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
 
 const UNCHECKED =
   'The latest changes on this device may have no backup. If you sign out now, all that is only on this device is lost for good.';
@@ -32,11 +30,14 @@ export class OpenBackups {
     this.#account = account;
   }
 
-  /** Notes that this device has data in a folder, for a sign-out in a process that has not opened it. */
+  /**
+   * Notes that this device has data in a folder, for a sign-out in a process that has not opened it. It saves only the
+   * last part of the path, because iOS changes the rest at each update of the app.
+   */
   async noteInUse(path: string, signal: AbortSignal | undefined): Promise<void> {
-    if ((await this.#account.peek()).notes.folders?.includes(nameOf(path))) return;
+    if ((await this.#account.peek()).notes.folders?.includes(baseNameOf(path))) return;
     await this.#account.inTurn(
-      (device) => device.note({ folders: [...new Set(device.notes.folders).add(nameOf(path))] }),
+      (device) => device.note({ folders: [...new Set(device.notes.folders).add(baseNameOf(path))] }),
       signal,
     );
   }
@@ -60,7 +61,7 @@ export class OpenBackups {
   async #hasUnopened(): Promise<boolean> {
     // Ignore a failure, which the sign-out itself reports.
     const device = await this.#account.peek().catch(() => undefined);
-    const open = [...this.all].map(({ path }) => nameOf(path));
+    const open = [...this.all].map(({ path }) => baseNameOf(path));
     return device?.notes.folders?.some((name) => !open.includes(name)) ?? false;
   }
 

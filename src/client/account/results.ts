@@ -1,6 +1,7 @@
 /** Defines the results of a `BackupAccount`'s actions, and maps the errors of `Vault` to them. Pure. */
 import { type Code, HoldfastError, isOutOfDate, sentence } from '#protocol/base';
 import { type MissingNodes, RefusedInput } from '#protocol/client';
+import type { SnapshotInfo } from '../history/types.ts';
 import { waitIn, withoutDoubt } from '../vault/causes.ts';
 import type { CancelResult } from '../vault/changes/announcements.ts';
 import type { Contacts } from '../vault/changes/contacts.ts';
@@ -108,6 +109,10 @@ export type ActionResult = { readonly message: string } & ResultDetails &
         readonly kind: 'confirm';
         readonly losses: readonly Loss[];
         readonly unopened?: readonly AccountItem['kind'][];
+        /** For a restore: the backup that it will take. */
+        readonly proposal?: SnapshotInfo;
+        /** For `several-backups`: all backups that the person can choose from. Pass `restore` the `id` of one. */
+        readonly choices?: readonly SnapshotInfo[];
       }
     /** The recovered key is not the current one. The device keeps it to open earlier backups. */
     | { readonly kind: 'earlier-key' /** Its public owner key, in hex. */; readonly owner?: string }
@@ -197,7 +202,7 @@ export function problemOf(error: unknown): AccountProblem {
   return withCause(problem, error);
 }
 
-const withCause = <T extends object>(value: T, cause: unknown): T =>
+export const withCause = <T extends object>(value: T, cause: unknown): T =>
   Object.defineProperty({ ...value }, 'cause', { value: cause });
 
 /** Tells whether an error is for the app's developer, because the user cannot act on it. */

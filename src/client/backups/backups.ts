@@ -18,7 +18,9 @@ import { openSnapshot } from './actions/open-snapshot.ts';
 import { cancelRestore, restore } from './actions/restore.ts';
 import { checkCallOptions, checkOptions } from './check-options.ts';
 import { BackupsContext, type BackupsPlatform, type BackupsSetup } from './context.ts';
+import { openDatabases } from './local/app-callback.ts';
 import { Layout } from './local/layout.ts';
+import { listDatabases } from './local/listed-databases.ts';
 import { RecordStore } from './local/record-store.ts';
 import type {
   BackupsActionOptions,
@@ -36,6 +38,8 @@ import type { AnswerId, BackupResult, BackupsState, BackupsUsage } from './state
 
 type GuardedWork = (context: BackupsContext, permission: Permission) => Promise<ActionResult>;
 
+const nothing = async (): Promise<void> => undefined;
+
 /**
  * Backs up an app's folder and SQLite database, and restores them. Its calls run one at a time, and each is safe to
  * interrupt and to repeat. Expected failures are results. Anything that needs the person's attention stays in
@@ -52,10 +56,11 @@ export class Backups {
   constructor(options: BackupsOptions, platform: BackupsPlatform) {
     checkOptions(options);
     const folder = platform.locate(options.folder);
-    const database = options.database && platform.locate(options.database.path, folder);
-    const layout = new Layout(folder, database, options, platform);
+    const listed = listDatabases(options.database, folder, platform);
+    const paths = listed.map(({ path }) => path);
+    const layout = new Layout(folder, paths, options, () => platform.files());
     const owner = digestOfIds([JSON.stringify(BackupAccount.runnerOf(options.account).userId)]);
-    this.#setup = { options, platform, layout, owner, store: RecordStore.at(`${layout.own}/record`) };
+    this.#setup = { options, platform, layout, listed, owner, store: RecordStore.at(`${layout.own}/record`) };
     this.#runner = new BackupsRunner(this.#setup);
   }
 
@@ -77,18 +82,35 @@ export class Backups {
     this.#runner.publisher.subscribe(listener, () => this.status());
 
   /**
-   * Reads the state from the disk. It sends no request, and waits for no backup. Call it when the app starts.
+   * Call it when the app starts, before it uses its database. If a restore was killed while it replaced the database,
+   * this finishes that step or undoes it. It then lets the adapter open the database. It sends no request.
+   * @returns the state
+   * @throws as `status`; what the app throws when it opens its database
+   * @example
+   * if ((await backups.start()).restoring) await backups.restore();
+   */
+  async start(options: CallOptions = {}): Promise<BackupsState> {
+    const { store, listed } = this.#setup;
+    await this.status(options);
+    if (store.record.commit !== undefined) await this.#runner.run(options, nothing, nothing, 'not-opened');
+    await openDatabases(listed);
+    return this.state;
+  }
+
+  /**
+   * Reads the state from the disk. It sends no request, waits for no backup, and does not use the database.
    * @returns the state
    * @throws `device-storage` while the folder cannot be read
    * @example
-   * if ((await backups.status()).restoring) await backups.restore();
+   * const { lastBackupAtMs, alerts } = await backups.status();
    */
   async status(options: CallOptions = {}): Promise<BackupsState> {
     checkCallOptions(options);
     await this.#runner.account.load();
-    const nothing = async (): Promise<void> => undefined;
     // Read the record directly while a call runs, because that call may not have read it yet.
-    await (this.#setup.store.isBusy ? this.#runner.load() : this.#runner.run(options, nothing, nothing));
+    await (this.#setup.store.isBusy
+      ? this.#runner.load()
+      : this.#runner.run(options, nothing, nothing, 'unknown'));
     return this.state;
   }
 
@@ -122,14 +144,15 @@ export class Backups {
    * @param options the snapshot, the losses that the person has accepted, a signal, and a progress callback
    * @returns `confirm` if there are several backups, if the backup has an earlier key, or if the device has data;
    *   `refused` before any change, with the reason `no-backup`, `no-key`, `damaged`, `no-database`,
-   *   `no-room`, `other-account`, `not-verified`, or `needs-unlock` in an app without `verifyPerson`; `unavailable`; `done`, also if an alert names damaged files
+   *   `no-room`, `other-account`, `not-verified`, or `needs-unlock` in an app without `verifyPerson`; `refused` with the
+   *   reason `cannot-open` if the app could not open the restored database, and has its own back; `unavailable`; `done`, also if an alert names damaged files
    * @example
    * const { kind, message } = await backups.restore();
    */
   async restore(options: BackupsRestoreOptions = {}): Promise<ActionResult> {
     checkCallOptions(options, 'id', 'accept', 'onProgress');
     const { layout, owner, store } = this.#setup;
-    const wasUnfinished = this.state.restoring === 'files';
+    const wasUnfinished = this.state.restoring === 'files' || store.record.commit !== undefined;
     // Merge identical calls. After a double tap, a second restore would replace the messages that have
     // arrived since the first.
     const name = JSON.stringify(['restore', layout.own, owner, options.id, options.accept]);

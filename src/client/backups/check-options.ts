@@ -2,7 +2,7 @@
 import { fail } from '#protocol/base';
 import { BackupAccount } from '../account/backup-account.ts';
 import { DEVICE_LENGTH_MAX } from '../history/format/record.ts';
-import type { BackupsOptions, BackupsRestoreOptions } from './options.ts';
+import type { AppDatabase, BackupsOptions, BackupsRestoreOptions } from './options.ts';
 
 const NAMES: readonly (keyof BackupsOptions)[] = [
   'account',
@@ -18,6 +18,7 @@ const NAMES: readonly (keyof BackupsOptions)[] = [
   'checkBytesPerWeek',
   'overdueDays',
   'compressFiles',
+  'syncsDevices',
   'retryDelaysMs',
 ];
 
@@ -82,6 +83,17 @@ export function checkOptions(options: BackupsOptions): void {
     '"databaseKey" as { get, set }, or as "kept-elsewhere"',
   );
   if (database === undefined) return;
+  const [first, ...others] = [database].flat();
+  checkAdapter(first);
+  for (const other of others) {
+    if (typeof other === 'string') demand(other !== '', 'a path for each attached database');
+    else checkAdapter(other);
+  }
+}
+
+function checkAdapter(database: AppDatabase | string | undefined): void {
+  if (typeof database !== 'object' || database === null)
+    fail('configuration', 'pass an adapter as "database", or a list that begins with one');
   demand(typeof database.path === 'string' && database.path !== '', '"database.path"');
   for (const name of ['withConnection', 'whileClosed'] as const)
     demand(typeof database[name] === 'function', `the function "database.${name}"`);

@@ -11,9 +11,10 @@ import { RETRY_DELAYS_MS } from '../history/retry.ts';
 import type { HistoryCallOptions, HistoryOptions } from '../history/types.ts';
 import type { CallOptions } from '../vault/results.ts';
 import { Database } from './local/database.ts';
-import type { Layout } from './local/layout.ts';
+import type { DatabaseFile, Layout } from './local/layout.ts';
+import type { ListedDatabase, PathFunctions } from './local/listed-databases.ts';
 import type { RecordStore } from './local/record-store.ts';
-import type { BackupsCallOptions, BackupsOptions } from './options.ts';
+import type { AppDatabase, BackupsCallOptions, BackupsOptions } from './options.ts';
 import { type Phase, Progress } from './progress.ts';
 import { withRefusals } from './remote/refusals.ts';
 import { RemoteHistory } from './remote/remote-history.ts';
@@ -21,12 +22,8 @@ import { hasCode } from './state/problems.ts';
 import { type BackupRecord, EMPTY_RECORD, isForeign, matcherOf, type RecordChange } from './state/record.ts';
 
 /** The functions and defaults that a platform adds to the app's options. */
-export interface BackupsPlatform {
-  /** Makes a path absolute, with `/` between its parts and none at its end. */
-  locate(path: string, base?: string): string;
+export interface BackupsPlatform extends PathFunctions {
   files(signal?: AbortSignal): FileSystem;
-  /** True if the SDK may be unable to create files beside the database, as with Expo on Android. */
-  readonly isConfined?: boolean | undefined;
   readonly primitives: Primitives;
   /** Where this device keeps its name, and the cache of one account's history. */
   stateOf(accountId: string): Required<Pick<HistoryOptions, 'state' | 'stateName' | 'cache'>>;
@@ -39,6 +36,8 @@ export interface BackupsSetup {
   readonly options: BackupsOptions;
   readonly platform: BackupsPlatform;
   readonly layout: Layout;
+  /** In the order of `layout.databases`. It is empty if the app has no database. */
+  readonly listed: readonly ListedDatabase[];
   readonly store: RecordStore;
   /** A hash that identifies the account in the folder's record. */
   readonly owner: string;
@@ -48,6 +47,7 @@ export class BackupsContext implements BackupsSetup {
   readonly options: BackupsOptions;
   readonly platform: BackupsPlatform;
   readonly layout: Layout;
+  readonly listed: readonly ListedDatabase[];
   readonly store: RecordStore;
   readonly account: BackupAccount;
   readonly owner: string;
@@ -55,26 +55,35 @@ export class BackupsContext implements BackupsSetup {
   readonly control: CallOptions;
   readonly progress: Progress;
   readonly files: FileSystem;
+  /** The app's first database. */
   readonly database: Database | undefined;
+  readonly databases: readonly Database[];
+  /** The adapters that are known to have no connection, so that their `whileClosed` may fail for that reason. */
+  readonly unopened = new Set<AppDatabase>();
   readonly clock: () => number;
   #deleted = { names: EMPTY_RECORD.deleted, matches: matcherOf([]) };
 
   constructor(
-    { options, platform, layout, store, owner }: BackupsSetup,
+    { options, platform, layout, listed, store, owner }: BackupsSetup,
     { signal, onProgress }: BackupsCallOptions,
   ) {
-    const { account, database, retryDelaysMs: pausesMs = RETRY_DELAYS_MS } = options;
+    const { account, retryDelaysMs: pausesMs = RETRY_DELAYS_MS } = options;
     this.options = options;
     this.platform = platform;
     this.layout = layout;
+    this.listed = listed;
     this.store = store;
     this.account = account;
     this.owner = owner;
     this.control = { signal };
     this.progress = new Progress((progress) => onProgress?.(progress));
     this.files = platform.files(signal);
-    this.database =
-      database && new Database(database, layout, { files: this.files, signal, pausesMs, owner });
+    const environment = { files: this.files, signal, pausesMs, owner };
+    this.databases = listed.map(
+      (database, at) =>
+        new Database(database, layout.databases[at] as DatabaseFile, { ...environment, isMain: at === 0 }),
+    );
+    this.database = this.databases[0];
     this.clock = BackupAccount.runnerOf(account).clock;
   }
 

@@ -26,15 +26,29 @@ export interface AppDatabase {
    * on another thread.
    */
   withReader?(use: (query: Query, slowQuery?: Query) => Promise<void>): unknown;
-  /** For a restore: close every connection, await `replace`, and only then open the database again. `replace` never throws. */
+  /**
+   * For a restore: close every connection, await `replace`, and only then open the database again. `replace` never
+   * throws. If your app cannot use the database, close the connection and throw: the restore is then undone.
+   */
   whileClosed(replace: () => Promise<void>): unknown;
+  /** Opens the app's connection, unless it is open. `Backups.start` calls it. */
+  open?(): unknown;
 }
+
+/**
+ * All databases that the app keeps open. The first one gets the SDK's marks. A path stands for a database that is
+ * attached to the connection before it. Their file names must differ.
+ */
+export type AppDatabases = readonly [AppDatabase, ...(AppDatabase | string)[]];
 
 /** Access to the key of an encrypted database, as any string of up to 1,024 characters. */
 export interface DatabaseKey {
   /** Returns the key that opens the database now. Each snapshot keeps it. */
   get(): string | undefined | Promise<string | undefined>;
-  /** Saves the key with which the app opens the database from now on. A restore calls it while the database is closed. */
+  /**
+   * Saves the key with which the app opens the database from now on. A restore calls it while the database is
+   * closed. The key is empty if a restore is undone, and the database that comes back is not encrypted.
+   */
   set(key: string): unknown;
 }
 
@@ -46,9 +60,9 @@ export interface BackupsOptions extends Pick<HistoryOptions, 'device' | 'retryDe
   readonly remote: HistoryStorage;
   /** The app's data. All files below it are backed up. */
   readonly folder: string;
-  /** The app's SQLite database. If you omit it, the folder must not contain an open database. */
-  readonly database?: AppDatabase | undefined;
-  /** Required if the database is encrypted: its key, or `kept-elsewhere` if a new device gets that key by other means. */
+  /** The app's SQLite database, or a list of them. An open database that is not listed is neither backed up nor restored. */
+  readonly database?: AppDatabase | AppDatabases | undefined;
+  /** Required if the databases are encrypted: their common key, or `kept-elsewhere` if a new device gets that key by other means. */
   readonly databaseKey?: DatabaseKey | 'kept-elsewhere' | undefined;
   /**
    * The files and folders that are neither backed up nor restored, by their paths in `folder`. In a part of a path,
@@ -68,6 +82,8 @@ export interface BackupsOptions extends Pick<HistoryOptions, 'device' | 'retryDe
   readonly overdueDays?: number | undefined;
   /** `false` stores files uncompressed. The database is always compressed. */
   readonly compressFiles?: boolean | undefined;
+  /** Set it if your app synchronises a person's devices by itself. Another device's backup then raises no alert. */
+  readonly syncsDevices?: boolean | undefined;
 }
 
 /** Options of the calls of `Backups` that can take long. */

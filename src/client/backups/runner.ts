@@ -15,6 +15,7 @@ import { askToLoseUnsaved, saveBeforeSignOut } from './actions/sign-out.ts';
 import { BackupsContext, type BackupsSetup } from './context.ts';
 import { claimFolder } from './local/owner.ts';
 import { settle } from './local/settle.ts';
+import type { DatabaseUse } from './local/swap.ts';
 import type { BackupsCallOptions } from './options.ts';
 import { actionResultOf, backupProblemOf, OTHER_ACCOUNT, refuseForeign } from './state/problems.ts';
 import { isForeign } from './state/record.ts';
@@ -62,11 +63,13 @@ export class BackupsRunner implements OpenFolder {
    * Runs the work after all earlier calls. A sign-out aborts it, because the app then deletes the data and
    * changes the login.
    * @param ifForeign runs instead if the folder is another account's
+   * @param use what is known about the app's databases, in case a restore was interrupted
    */
   async run<T>(
     { signal: given, onProgress }: BackupsCallOptions,
     work: Work<T>,
     ifForeign: Work<T> = refuseForeign,
+    use: DatabaseUse = 'in-use',
   ): Promise<T> {
     const { store, platform, options, owner } = this.#setup;
     const { watchers } = this.account.publisher;
@@ -85,7 +88,7 @@ export class BackupsRunner implements OpenFolder {
     const turn = async (): Promise<T> => {
       await claimFolder(context);
       if (isForeign(context.record, owner)) return ifForeign(context);
-      await settle(context);
+      await settle(context, use);
       await this.#readOldNote(context);
       return work(context).finally(() => this.publisher.oldRestore && this.#readOldNote(context));
     };

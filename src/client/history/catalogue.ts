@@ -308,6 +308,7 @@ export function describeEntry(catalogue: Catalogue, entry: Entry): SnapshotInfo 
     ...(lineage && { device: lineage.device }),
     ...(lineage?.appVersion && { appVersion: lineage.appVersion }),
     ...(lineage?.database && { databaseName: lineage.database.name }),
+    ...(lineage?.otherDatabases && { otherDatabaseNames: lineage.otherDatabases.map(({ name }) => name) }),
     ...(lineage?.replaced && { isReplaced: true }),
     ...(lineage?.isEmpty && { isEmpty: true }),
     ...(lineage?.isCorrupt && { isCorrupt: true }),

@@ -138,10 +138,15 @@ function nextInRound({ keys, inventory, manifests }: Catalogue, last: string, bu
   };
 }
 
-export async function check(session: Session, { id, budgetBytes }: CheckOptions = {}): Promise<Checked> {
+export async function check(session: Session, options: CheckOptions = {}): Promise<Checked> {
+  const { id, budgetBytes, objects } = options;
   if (budgetBytes !== undefined && !(typeof budgetBytes === 'number' && budgetBytes > 0 && id === undefined))
     fail('malformed', '"budgetBytes" must be a positive number, and cannot be combined with "id"');
   const catalogue = await (id === undefined ? readCurrentCatalogue : readCatalogue)(session);
+  if (objects !== undefined) {
+    const { damage } = await verify(session, catalogue, undefined, (object) => objects.has(object));
+    return { intact: [], damage };
+  }
   if (budgetBytes === undefined) {
     const checked = await verify(session, catalogue, id, () => true);
     // Ignore a failure to save the progress, so that a device with read-only access can still check.

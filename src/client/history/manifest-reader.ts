@@ -67,7 +67,12 @@ export class ManifestReader {
     await this.#readParts(root, [...root.items.values()], (part, content) =>
       joined.addPart(decodeManifest(content), part.version),
     ).catch((error) => (partial ? unlessDamaged(error) : Promise.reject(error)));
-    return { items: joined.items, chunks: joined.chunks, parts: root.chunks };
+    return {
+      items: joined.items,
+      chunks: joined.chunks,
+      emptyFolders: joined.emptyFolders,
+      parts: root.chunks,
+    };
   }
 
   /**

@@ -24,7 +24,9 @@ export interface Wanted {
   readonly offset: number;
 }
 
-export const describeItem = ({ name, version, bytes }: StoredItem): ItemInfo => ({ name, version, bytes });
+export function describeItem({ name, version, bytes, modifiedMs }: StoredItem): ItemInfo {
+  return modifiedMs === undefined ? { name, version, bytes } : { name, version, bytes, modifiedMs };
+}
 
 /** Reads the chunks of one item from a stream that may continue with other items. */
 export class ItemReader {

@@ -31,6 +31,8 @@ export interface Snapshot {
    * The items, in the order in which they were backed up. An item keeps its position from the previous snapshot.
    */
   readonly items: readonly ItemInfo[];
+  /** @internal The folders in which `Backups` has found nothing to back up. */
+  readonly emptyFolders: readonly string[];
 
   /**
    * Downloads one item into memory.
@@ -116,6 +118,7 @@ export function snapshotOf(
     info,
     rivals,
     items,
+    emptyFolders: manifest.emptyFolders ?? [],
     stream,
 
     async read(name, options) {

@@ -75,6 +75,10 @@ export interface Item {
   readonly inPlace?: boolean;
   /** `false` switches compression off, so that sizes say less about the content. */
   readonly compress?: boolean;
+  /** @internal When the file was last modified. */
+  readonly modifiedMs?: number | undefined;
+  /** @internal The file's inode, if the platform reports it. */
+  readonly inode?: number | undefined;
   /**
    * @internal The item cannot be read, and may be a folder. So it also stands for the items that earlier snapshots
    * had in that folder.
@@ -94,6 +98,8 @@ export interface ItemInfo {
   readonly name: string;
   readonly version: string | undefined;
   readonly bytes: number;
+  /** When the file was last modified, if it was a file in a folder. */
+  readonly modifiedMs?: number | undefined;
 }
 
 /** The progress of a call. */
@@ -158,6 +164,8 @@ export interface OpenOptions extends SnapshotOptions {
 export interface CheckOptions extends SnapshotOptions {
   /** Verifies about this many bytes, and at least one object. The next call with a budget continues from there. */
   readonly budgetBytes?: number | undefined;
+  /** @internal Verifies only the packs and manifests with these ids. */
+  readonly objects?: ReadonlySet<string>;
 }
 
 /** Options of `History.prune`. */
@@ -171,6 +179,8 @@ export interface PruneOptions extends HistoryCallOptions {
   readonly keepDays?: number;
   /** Also deletes what unfinished backups have uploaded, to make room. They then begin again. */
   readonly dropUnfinished?: boolean;
+  /** @internal `keepDays` is this device's own setting, so it expires no days that another device is counting. */
+  readonly isOwnSetting?: boolean;
 }
 
 /** A snapshot in a listing. */
@@ -205,6 +215,8 @@ export interface SnapshotInfo {
   readonly isEmpty?: boolean;
   /** Set by `Backups.devices` for the last backup that this device has made. */
   readonly isThisDevice?: boolean;
+  /** Set by `Backups.devices` for the backup that the last question of `restore` has proposed. */
+  readonly isProposed?: boolean;
   /** True if the database had damaged pages when it was backed up. */
   readonly isCorrupt?: boolean;
   /** Set if it is a partial backup of `Backups`: how many files and folders it has skipped. */
@@ -213,8 +225,10 @@ export interface SnapshotInfo {
   readonly mayBeReplaced?: boolean;
   /** The version of the app that made it, if the app has passed one to `openBackups`. */
   readonly appVersion?: string;
-  /** The item that is the app's database, if `Backups` made it. */
+  /** The item that is the app's database, or its first, if `Backups` made it. */
   readonly databaseName?: string;
+  /** The items that are the app's further databases. */
+  readonly otherDatabaseNames?: readonly string[];
   /** The device that made it. Absent for release 0.5. */
   readonly device?: string;
   /** The snapshot that it directly descends from, if any. */

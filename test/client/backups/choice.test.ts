@@ -108,3 +108,37 @@ it("after a cancelled restore, the device's own earlier backup stays on offer", 
   expect(await phone.restore(own!.id)).toMatchObject({ kind: 'done' });
   expect(phone.count('phone')).toBe(100);
 });
+
+it('the question carries its proposal and its choices as data', async () => {
+  const world = new World();
+  await world.device('laptop', { appVersion: '4.0' });
+  await world.device('desktop', { appVersion: '5.0' });
+  const { backups } = await world.phone();
+  const choices = [
+    { device: 'desktop', isProposed: true },
+    { device: 'laptop', appVersion: '4.0' },
+  ];
+  expect(await backups.restore()).toMatchObject({
+    proposal: { device: 'desktop', appVersion: '5.0' },
+    choices,
+  });
+  expect(await backups.devices()).toMatchObject(choices);
+});
+
+it('an app that synchronises its devices gets no alert about another’s backup, but still about its own', async () => {
+  const world = new World();
+  await world.device('laptop');
+  const desktop = await world.device('desktop', { syncsDevices: true });
+  expect(desktop.kinds).toEqual([]);
+  desktop.close();
+  desktop.remove('messages.db');
+  await desktop.live(1);
+  expect(desktop.alert('other-backup')).toMatchObject({ device: 'desktop' });
+});
+
+it('a device whose only rows list its migrations counts as empty', async () => {
+  const phone = await new World().phone();
+  phone.database.exec('CREATE TABLE __drizzle_migrations AS SELECT 1');
+  await phone.backups.backUp();
+  expect(await phone.backups.devices()).toMatchObject([{ isEmpty: true }]);
+});

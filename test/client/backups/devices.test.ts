@@ -32,7 +32,7 @@ describe('with several backups, restore', () => {
     expect(await phone.backups.restore({ accept: ['device-data'] })).toMatchObject({
       kind: 'confirm',
       message: expect.stringMatching(
-        /^Restore the backup of desktop from .*\n- desktop, changed .*, 1 MB\n- laptop, changed /,
+        /^Restore the backup of desktop from .*\n- desktop, changed .*, \d+ kB\n- laptop, changed /,
       ),
     });
     expect((await phone.restore()).message).toMatch(/^Restored the backup of desktop from \d/);

@@ -10,14 +10,19 @@ import { DAY_MS, type World } from './world.ts';
 /**
  * Lists the batches of messages in a database. A batch is identified by its tag, as a photo is by its name.
  */
-const tagsIn = (database: DatabaseSync): string[] =>
+const tagsIn = (database: DatabaseSync, table = 'messages'): string[] =>
   database
-    .prepare('SELECT DISTINCT tag FROM messages')
+    .prepare(`SELECT DISTINCT tag FROM ${table}`)
     .all()
     .map(({ tag }) => String(tag));
 
 export const isPhoto = (name: string): boolean => name.startsWith('media/');
-export const messagesOf = (phone: Phone): string[] => (existsSync(phone.path) ? tagsIn(phone.database) : []);
+
+export function messagesOf(phone: Phone): string[] {
+  if (!existsSync(phone.path)) return [];
+  return [...tagsIn(phone.database), ...(phone.hasArchive ? tagsIn(phone.database, 'kept') : [])];
+}
+
 export const dataOf = (phone: Phone): string[] => [...messagesOf(phone), ...phone.photos];
 
 export class Ledger {
@@ -27,6 +32,8 @@ export class Ledger {
   readonly #released = new Set<string>();
   /** The time until which each replaced batch or photo must be in some snapshot. */
   readonly #keptUntilMs = new Map<string, number>();
+  /** The days that must have a snapshot, each with its device's name. */
+  readonly #keptDays = new Set<string>();
   readonly #contents = new Map<string, readonly string[]>();
 
   constructor(world: World) {
@@ -42,6 +49,14 @@ export class Ledger {
         const snapshot = await history.open({ id });
         const names = snapshot.items.map(({ name }) => name);
         const tags = names.includes('messages.db') ? await this.#world.withDatabaseOf(snapshot, tagsIn) : [];
+        if (names.includes('archive.db'))
+          tags.push(
+            ...(await this.#world.withDatabaseOf(
+              snapshot,
+              (archive) => tagsIn(archive, 'kept'),
+              'archive.db',
+            )),
+          );
         this.#contents.set(id, [...tags, ...names.filter(isPhoto)]);
       }
       found.set(id, this.#contents.get(id)!);
@@ -75,9 +90,24 @@ export class Ledger {
     }
   }
 
-  /** Stops expecting replaced data. */
+  /** Stops expecting replaced data, and earlier days. */
   releaseReplaced(): void {
     this.#keptUntilMs.clear();
+    this.releaseDays();
+  }
+
+  releaseDays(): void {
+    this.#keptDays.clear();
+  }
+
+  /** Checks that these devices have lost none of their days, and expects today's from now on. */
+  async expectDaysKept(devices: readonly string[]): Promise<void> {
+    const snapshots = (await this.#world.history().list()).filter(({ isReplaced }) => !isReplaced);
+    const days = snapshots
+      .filter(({ device }) => devices.includes(device!))
+      .map(({ device, timeMs }) => `${device} ${Math.floor(timeMs! / DAY_MS)}`);
+    expect([...this.#keptDays.difference(new Set(days))], 'days that expired early').toEqual([]);
+    for (const day of days) this.#keptDays.add(day);
   }
 
   /** Checks that each saved message is in a backup on offer, and each saved photo and replaced batch in a snapshot. */

@@ -64,10 +64,10 @@ it('at the size limit, the database and files that are already backed up take pr
   const old = { name: 'old', version: '1', bytes: 6e11, inPlace: false, firstRow: 0 };
   const base = { items: new Map([['old', old]]), chunks: new ChunkTable() };
   const items = itemsNamed(['new', 'old', 'small', 'db']);
-  expect(beyondLimits(items, sizes, base, 'db')).toEqual([{ name: 'new', keepsCopy: false }]);
+  expect(beyondLimits(items, sizes, base, ['db'])).toEqual([{ name: 'new', keepsCopy: false }]);
   base.items = new Map([['new', { ...old, name: 'new', bytes: 1 }], ...base.items]);
-  expect(beyondLimits(items, sizes, base, 'db')).toEqual([{ name: 'new', keepsCopy: true }]);
-  expect(beyondLimits(items, sizes.set('db', 16e9), base, 'db')).toEqual([
+  expect(beyondLimits(items, sizes, base, ['db'])).toEqual([{ name: 'new', keepsCopy: true }]);
+  expect(beyondLimits(items, sizes.set('db', 16e9), base, ['db'])).toEqual([
     { name: 'new', keepsCopy: true },
     { name: 'old', keepsCopy: false },
   ]);
@@ -75,13 +75,13 @@ it('at the size limit, the database and files that are already backed up take pr
 
 it('a snapshot takes a million items, and fewer if their names are long', () => {
   const names = Array.from({ length: 1_000_001 }, (_, at) => String(at));
-  expect(beyondLimits(itemsNamed(names), new Map(), undefined, '0')).toMatchObject([{ name: '1000000' }]);
+  expect(beyondLimits(itemsNamed(names), new Map(), undefined, ['0'])).toMatchObject([{ name: '1000000' }]);
   const long = names.slice(0, 100_000).map((name) => name.padEnd(1000, 'x'));
-  expect(beyondLimits(itemsNamed(long), new Map(), undefined, 'db').length).toBeGreaterThan(0);
+  expect(beyondLimits(itemsNamed(long), new Map(), undefined, ['db']).length).toBeGreaterThan(0);
 });
 
 it('a database beyond the limit is refused', () => {
-  expect(() => beyondLimits(itemsNamed(['db']), new Map([['db', 17e9]]), undefined, 'db')).toThrow(
+  expect(() => beyondLimits(itemsNamed(['db']), new Map([['db', 17e9]]), undefined, ['db'])).toThrow(
     /at most 2000000 chunks/,
   );
 });

@@ -5,10 +5,18 @@ import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Layout } from '../../../src/client/backups/local/layout.ts';
+import { withoutOpenDatabases } from '../../../src/client/backups/local/open-databases.ts';
+import { openMobileBackups } from '../../../src/client/platforms/mobile/backups.ts';
 import { openBackups, sqliteDatabase } from '../../../src/client/platforms/node/history/index.ts';
+import { nodePrimitives } from '../../../src/client/platforms/node/history/primitives.ts';
+import { filesOf } from '../../../src/client/platforms/react-native/expo-files.ts';
+import { expoFileSystem } from '../../native/react-native/expo-file-system.ts';
+import { files } from '../embedded/native.ts';
 import { newFolder } from '../history/samples.ts';
 import { agreeing, countIn, RESTORED } from './phone.ts';
 import { PASSCODE, World } from './world.ts';
+
+vi.mock('../../../src/client/backups/local/open-databases.ts', { spy: true });
 
 /** Starts an app whose database is `name` in its folder. SQLite resolves the link, and the option `folder` does not. */
 async function start(world: World, name: string, isLinked: boolean) {
@@ -56,7 +64,8 @@ type App = Awaited<ReturnType<typeof start>>;
 
 /** Backs up as release 0.9 did behind a link: with the live database and its logs as plain files too. */
 async function backUpTwice(app: App): Promise<void> {
-  const byPath = vi.spyOn(Layout.prototype, 'isPartOfMain').mockReturnValue(false);
+  const byPath = vi.spyOn(Layout.prototype, 'databaseWith').mockReturnValue(undefined);
+  vi.mocked(withoutOpenDatabases).mockImplementationOnce(async (_, items) => [...items]);
   await app.backups.backUp();
   byPath.mockRestore();
   expect(await app.names()).toContain('SQLite/messages.db-shm');
@@ -132,4 +141,41 @@ it("another file with the database's name is a plain file", async () => {
   writeFileSync(join(app.folder, 'attachments/messages.db'), 'somebody sent this');
   await app.backups.backUp();
   expect(await app.names()).toContain('attachments/messages.db');
+});
+
+it('a link to the database file raises no alert, and an adapter may name the database by it', async () => {
+  const world = new World();
+  const phone = await world.phone();
+  phone.say('old', 10);
+  symlinkSync('messages.db', join(phone.folder, 'current.db'));
+  const backups = openBackups({
+    ...{
+      account: phone.account,
+      remote: world.bucket.storage(),
+      folder: phone.folder,
+      stateFolder: newFolder(),
+    },
+    database: sqliteDatabase(join(phone.folder, 'current.db'), () => phone.database),
+  });
+  expect(await backups.backUp()).toMatchObject({ kind: 'done', urgentAlerts: [] });
+  expect((await world.history().open()).items).toMatchObject([{ name: 'messages.db' }]);
+});
+
+it.each([
+  ['/data/user/0/app.chat/databases/chat.db', false],
+  ['/data/data/app.chat/files/SQLite/../../databases/chat.db', false],
+  ['/data/data/app.chat/files/SQLite/chat.db', true],
+  ['/var/mobile/Containers/Data/Application/1/Library/chat.db', true],
+])('with Expo, a database at %s is accepted: %s', (path, isAccepted) => {
+  const platform = { files: filesOf(expoFileSystem(files, 57)), primitives: nodePrimitives } as never;
+  const database = { path, withConnection() {}, whileClosed() {} };
+  const account = new World().fleet.openBackupAccount('dana');
+  const open = () =>
+    openMobileBackups(platform, account, '/state', {
+      url: 'http://127.0.0.1/',
+      folder: '/data/files',
+      database,
+    });
+  if (isAccepted) expect(open().state.alerts).toEqual([]);
+  else expect(open).toThrow(/no restore could write .*databases.chat.db/);
 });

@@ -7,6 +7,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -17,6 +18,7 @@ import { RecordStore } from '../../../src/client/backups/local/record-store.ts';
 import type { FileSystem } from '../../../src/client/history/files/file-system.ts';
 import {
   type AnswerId,
+  type AppDatabase,
   type BackupAlert,
   type BackupsOptions,
   memoryStorage,
@@ -54,6 +56,7 @@ export async function agreeing(action: (options: ConfirmOptions) => Promise<Acti
 export class Phone {
   readonly folder = join(newFolder(), 'data');
   readonly path = join(this.folder, 'messages.db');
+  readonly archivePath = join(this.folder, 'archive.db');
   account!: BackupAccount;
   backups!: Backups;
   options: Partial<BackupsOptions>;
@@ -68,6 +71,12 @@ export class Phone {
   clockOffsetMs = 0;
   /** Whether the app lends a second connection. It takes effect at the next start. */
   hasReader = false;
+  /** Whether the app attaches and lists `archive.db`. It takes effect at the next start. */
+  hasArchive = false;
+  /** Whether the app names its folder through a link, and its databases without. It takes effect at the next start. */
+  isLinked = false;
+  /** Whether the app refuses the next database that a restore gives it, after it has written to it. */
+  refusesRestored = false;
   fleetRequests = 0;
   isLentClosed = false;
   /** Whether the person passes the screen lock. */
@@ -82,6 +91,7 @@ export class Phone {
   readonly #texts = new Map<string, string>();
   readonly #cache = memoryStorage();
   #connection: DatabaseSync | undefined;
+  #link: string | undefined;
   #process = { stepsLeft: Number.POSITIVE_INFINITY, stepsAfterClosing: Number.POSITIVE_INFINITY };
 
   constructor(world: World, options: Partial<BackupsOptions> = {}) {
@@ -101,7 +111,8 @@ export class Phone {
       if (isCounted) process.stepsLeft -= 1;
       if (process.stepsLeft < 0) throw new HoldfastError('aborted', 'the process is dead');
     };
-    RecordStore.at(`${this.folder}/.holdfast-backups/record`).forget();
+    const folder = this.isLinked ? this.#linkedFolder() : this.folder;
+    RecordStore.at(`${folder}/.holdfast-backups/record`).forget();
     const { fleet, bucket } = this.#world;
     const { fetch } = fleet.optionsFor('dana');
     const verifyPerson = ({ action }: { action: string }) =>
@@ -118,27 +129,32 @@ export class Phone {
         return fetch(...request);
       },
     });
+    const database: AppDatabase = {
+      path: this.isLinked ? this.path : 'messages.db',
+      withConnection: (use) =>
+        use((sql) => {
+          step(/^(BEGIN|COMMIT|INSERT|VACUUM)/.test(sql));
+          return this.database.prepare(sql).all();
+        }),
+      ...(this.hasReader && { withReader: (use) => this.#lendReader(use) }),
+      whileClosed: async (replace) => {
+        this.close();
+        this.isLentClosed = true;
+        process.stepsLeft = Math.min(process.stepsLeft, process.stepsAfterClosing);
+        await replace();
+        this.isLentClosed = false;
+        if (!this.refusesRestored) return;
+        this.refusesRestored = false;
+        this.database.exec('PRAGMA user_version = 1');
+        throw new Error('the schema is too new');
+      },
+    };
     const options: BackupsOptions = {
       account: this.account,
       remote: bucket.storage((verb) => step(verb !== 'list')),
-      folder: this.folder,
+      folder,
       retryDelaysMs: [0],
-      database: {
-        path: 'messages.db',
-        withConnection: (use) =>
-          use((sql) => {
-            step(/^(BEGIN|COMMIT|INSERT|VACUUM)/.test(sql));
-            return this.database.prepare(sql).all();
-          }),
-        ...(this.hasReader && { withReader: (use) => this.#lendReader(use) }),
-        whileClosed: async (replace) => {
-          this.close();
-          this.isLentClosed = true;
-          process.stepsLeft = Math.min(process.stepsLeft, process.stepsAfterClosing);
-          await replace();
-          this.isLentClosed = false;
-        },
-      },
+      database: this.hasArchive ? [database, this.archivePath] : database,
       ...this.options,
     };
     const files = this.#filesWith(step);
@@ -156,6 +172,14 @@ export class Phone {
       files: () => files,
       stateOf: () => ({ state, stateName: 'main', cache: this.#cache }),
     });
+  }
+
+  #linkedFolder(): string {
+    if (this.#link === undefined) {
+      this.#link = join(newFolder(), 'link');
+      symlinkSync(dirname(this.folder), this.#link);
+    }
+    return join(this.#link, 'data');
   }
 
   async #lendReader(use: (query: Query) => Promise<void>): Promise<void> {
@@ -233,6 +257,9 @@ export class Phone {
       const opened = new DatabaseSync(this.path);
       this.#connection = opened;
       opened.exec(`PRAGMA synchronous = OFF; PRAGMA journal_mode = WAL; ${SCHEMA}`);
+      if (this.hasArchive)
+        opened.exec(`ATTACH '${this.archivePath}' AS archive; PRAGMA archive.synchronous = OFF;
+          CREATE TABLE IF NOT EXISTS archive.kept (tag)`);
     }
     return this.#connection;
   }
@@ -320,6 +347,7 @@ export class Phone {
     const clone = await this.#world.phone(this.options);
     this.close();
     cpSync(this.folder, clone.folder, { recursive: true });
+    clone.hasArchive = this.hasArchive;
     for (const [name, text] of this.#texts) clone.#texts.set(name, text);
     clone.restart();
     return clone;

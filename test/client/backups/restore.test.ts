@@ -133,6 +133,7 @@ describe('a restore on a new phone', () => {
     );
     const phone = await world.phone();
     await phone.restore((await phone.backups.list())[0]!.id);
+    phone.close();
     expect(names.filter((name) => existsSync(join(phone.folder, name)))).toEqual(['notes.txt']);
   });
 });

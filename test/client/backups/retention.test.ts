@@ -1,6 +1,7 @@
 /** Tests that no device shortens another device's backups, unless a question has named that device. */
 import '../fast-crypto.ts';
 import { expect, it } from 'vitest';
+import { openHistory } from '../../../src/client/platforms/node/history/main.ts';
 import type { Phone } from './phone.ts';
 import { DAY_MS, HOUR_MS, World } from './world.ts';
 
@@ -73,4 +74,19 @@ it('`erase` names the device that this one was restored from, before it deletes 
   });
   expect(await daysOf(phone, 'laptop')).toBe(0);
   expect(await phone.backups.erase({ accept: ['backed-up-data'] })).toMatchObject({ kind: 'done' });
+});
+
+it('a device that records no `keepDays`, as with release 0.9, keeps all days that its own prunes have left', async () => {
+  const world = new World();
+  const phone = await world.device('phone', { keepDays: 2 });
+  const clock = () => world.fleet.nowMs;
+  const history = openHistory({ key: world.key, storage: world.bucket.storage(), device: 'old', clock });
+  const marks: string[] = [];
+  for (let day = 0; day < 34; day += 1) {
+    world.fleet.advance(DAY_MS);
+    marks.push(`the mark of day ${1000 + day}`);
+    await history.backup([{ name: 'note', data: Buffer.from('hello') }], { marks });
+  }
+  await phone.live(8, 'new', HOUR_MS);
+  expect(await daysOf(phone, 'old')).toBe(34);
 });

@@ -14,7 +14,7 @@ import { rm } from 'node:fs/promises';
 import type { BackupAccount } from '@holdfast/client';
 import type { HistoryStorage } from '@holdfast/client/history';
 ${runSample}
-export function startApp(
+export async function startApp(
   account: BackupAccount,
   remote: HistoryStorage,
   folder: string,

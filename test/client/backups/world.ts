@@ -65,11 +65,15 @@ export class World {
     return openHistory({ key: this.key, earlierKeys: this.#earlierKeys, vault, storage: copy.storage() });
   }
 
-  async withDatabaseOf<T>(snapshot: Snapshot, look: (database: DatabaseSync) => T): Promise<T> {
+  async withDatabaseOf<T>(
+    snapshot: Snapshot,
+    look: (database: DatabaseSync) => T,
+    file = 'messages.db',
+  ): Promise<T> {
     for (const suffix of ['-wal', '-shm']) rmSync(this.#scratch + suffix, { force: true });
-    writeFileSync(this.#scratch, await snapshot.read('messages.db'));
-    if (snapshot.items.some(({ name }) => name === 'messages.db-wal'))
-      writeFileSync(`${this.#scratch}-wal`, await snapshot.read('messages.db-wal'));
+    writeFileSync(this.#scratch, await snapshot.read(file));
+    if (snapshot.items.some(({ name }) => name === `${file}-wal`))
+      writeFileSync(`${this.#scratch}-wal`, await snapshot.read(`${file}-wal`));
     using database = new DatabaseSync(this.#scratch);
     return look(database);
   }

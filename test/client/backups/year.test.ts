@@ -1,4 +1,8 @@
-/** Simulates generated years of one person's three devices, with mishaps, kills at any step, and random or no answers. */
+/**
+ * Simulates generated years of one person's three devices, with mishaps, kills at any step, and random or no answers.
+ * The devices differ in their options and clocks, and some have a link in their path. With an even seed, the app has two
+ * databases.
+ */
 import '../fast-crypto.ts';
 import { existsSync } from 'node:fs';
 import { expect, it } from 'vitest';
@@ -27,9 +31,13 @@ class Year {
   #phones: Phone[] = [];
   /** How many messages each phone had at its last backup. */
   readonly #savedCounts = new Map<Phone, number>();
+  /** The names of the devices that keep their days for longer than the simulation runs. */
+  readonly #keepers: string[] = [];
+  readonly #hasArchive: boolean;
   #serial = 0;
 
   constructor(seed: number) {
+    this.#hasArchive = seed % 2 === 0;
     this.#dice = new Dice(seed);
   }
 
@@ -49,7 +57,7 @@ class Year {
     const isKilled = await phone.killedAfter(steps, async () => {
       result = await call();
     });
-    await phone.backups.status();
+    await phone.backups.start();
     if (isKilled) this.log.push(`  killed after ${steps} steps`);
     return isKilled ? undefined : result;
   }
@@ -58,6 +66,7 @@ class Year {
     if (phone.backups.state.restoring === 'database' && !existsSync(phone.path)) return;
     this.#serial += 1;
     phone.say(`batch ${this.#serial}`, messagesOf(phone).length === 0 ? 1500 : 10);
+    if (phone.hasArchive) phone.database.exec(`INSERT INTO kept VALUES ('archived ${this.#serial}')`);
     phone.shoot(`photo${this.#serial}`, this.#dice.below(3), PHOTO_BYTES);
   }
 
@@ -97,6 +106,7 @@ class Year {
       const { losses, message } = result;
       accepted.push(losses.at(-1)!);
       if (losses.at(-1) === 'backed-up-data') await named(message);
+      if (losses.includes('backed-up-data')) this.#ledger.releaseDays();
       result = await this.#perhapsKilled(phone, () => action({ accept: losses }));
     }
     this.log.push(`  ${accepted} ${result?.kind} ${result?.message.split('\n')[0]} [${phone.kinds}]`);
@@ -144,7 +154,14 @@ class Year {
   }
 
   async #newPhone(): Promise<void> {
-    const phone = await this.#world.phone({ device: `phone ${++this.#serial}` });
+    const device = `phone ${++this.#serial}`;
+    const keepDays = this.#pick([undefined, 3, 1000]);
+    if (keepDays === 1000) this.#keepers.push(device);
+    const phone = await this.#world.phone({ device, keepDays });
+    phone.hasArchive = this.#hasArchive;
+    phone.isLinked = this.#dice.oneIn(2);
+    phone.clockOffsetMs = (this.#dice.below(21) - 10) * HOUR_MS;
+    phone.restart();
     this.#add(phone);
     if (this.#dice.oneIn(4)) return;
     const offers = await this.#ledger.offers();
@@ -179,6 +196,17 @@ class Year {
     if (this.#dice.oneIn(2)) await this.#mishaps['a migration empties the database']?.();
   }
 
+  async #refusedRestore(): Promise<void> {
+    const phone = this.#phone;
+    const id = this.#pick([...(await this.#ledger.snapshots()).keys()]);
+    const before = dataOf(phone);
+    phone.refusesRestored = true;
+    const result = await phone.restore(id);
+    phone.refusesRestored = false;
+    expect(result.kind).not.toBe('done');
+    expect(dataOf(phone), 'the data after a refused restore').toEqual(before);
+  }
+
   async #rotate(): Promise<void> {
     this.#serial += 1;
     expect(
@@ -197,6 +225,7 @@ class Year {
     'another phone is picked up': () => this.#phones.reverse(),
     'a deletion': () => this.#deleteOnPurpose(),
     'a restore of some day': () => this.#goBack(),
+    'a restore that the app refuses': () => this.#refusedRestore(),
     'a rotation': () => this.#rotate(),
     'a few photos vanish': () => this.#phone.remove(...this.#phone.photos.filter(() => this.#dice.oneIn(6))),
     'all photos vanish': () => this.#phone.remove('media'),
@@ -205,7 +234,7 @@ class Year {
       this.#phone.database.exec("DELETE FROM messages; INSERT INTO messages VALUES ('migrated', 1)"),
     'the database is made anew': () => {
       this.#phone.close();
-      this.#phone.remove('messages.db');
+      this.#phone.remove('messages.db', 'archive.db');
       this.#savedCounts.delete(this.#phone);
     },
     'a video': () => this.#phone.shoot(`video${++this.#serial}`, 1, 900e3),
@@ -248,6 +277,7 @@ class Year {
       if (alert) await this.#answer(phone, alert, this.#pick(alert.answers)!.id);
     }
     await this.#ledger.expectNothingLost();
+    await this.#ledger.expectDaysKept(this.#keepers);
   }
 
   /**
@@ -268,6 +298,8 @@ class Year {
     expect(await phone.live(1, 'last')).toMatchObject({ kind: 'done' });
     expect((await this.#world.history().check()).damage).toEqual([]);
     const next = await this.#world.phone();
+    next.hasArchive = this.#hasArchive;
+    next.restart();
     expect(await next.restore()).toEqual(RESTORED);
     expect([messagesOf(next), next.digests]).toEqual([messagesOf(phone), phone.digests]);
     for (const [name, digest] of Object.entries(next.digests))

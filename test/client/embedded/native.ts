@@ -46,6 +46,8 @@ export const files = {
       bytes: size,
       changedMs: ctimeMs,
       stamp: `${size} ${mtimeMs} ${ctimeMs} ${ino}`,
+      modifiedMs: mtimeMs,
+      inode: ino,
     });
   },
   list: (folder: string) => JSON.stringify(fs.readdirSync(folder)),
@@ -53,6 +55,7 @@ export const files = {
     const { bavail, blocks, bsize } = fs.statfsSync(folder);
     return JSON.stringify({ freeBytes: bavail * bsize, totalBytes: blocks * bsize });
   },
+  setModified: (path: string, timeMs: number) => fs.utimesSync(path, new Date(), new Date(timeMs)),
   makeFolder: (path: string) => fs.mkdirSync(path, 0o700),
   read(path: string, offset: number, length: number) {
     const bytes = new Uint8Array(length);

@@ -6,7 +6,7 @@ import type { Libraries } from '../../../src/client/platforms/react-native/index
 import type { files } from '../../client/embedded/native.ts';
 
 /** Stands for the system's calls. */
-export type Disk = typeof files;
+export type Disk = Omit<typeof files, 'setModified'>;
 
 function orElse<T>(work: () => T, instead: T): T {
   try {

@@ -6,29 +6,50 @@ import { parseRecord, serialiseRecord, type TextStorage } from '../../vault/devi
 import type { Reminder } from '../../vault/passcode/reminders.ts';
 import type { AccountReading, MethodKind } from '../../vault/reading/reading.ts';
 import type { Baseline } from './baseline.ts';
-import type { KeyList, LossReport } from './key-list.ts';
+import type { KeyList, LossReport, StoredKey } from './key-list.ts';
 
 const flag = v.optional(v.boolean());
 const digits = v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/));
 const secret = v.optional(digits);
-const keysSchema: v.Schema<{ readonly keys: KeyList }> = v.object({
-  keys: v.array(
-    v.object({
-      key: secret,
-      ownerScalar: secret,
-      owner: v.optional(v.pipe(v.string(), v.regex(/^[0-9a-f]{66}$/))),
-      cancelKey: v.optional(v.object({ scalar: digits, method: v.string() })),
-      status: v.picklist(['pending', 'active', 'replaced', 'earlier']),
-      unusedAt: v.optional(v.array(v.string())),
-      isExposed: flag,
-      isUnfinished: flag,
-      hasEarlierKeys: flag,
-      recipient: v.optional(v.string()),
-      sealedKey: v.optional(v.string()),
-      isClaim: flag,
-    }),
-  ),
+const storedKey = {
+  key: secret,
+  ownerScalar: secret,
+  owner: v.optional(v.pipe(v.string(), v.regex(/^[0-9a-f]{66}$/))),
+  cancelKey: v.optional(v.object({ scalar: digits, method: v.string() })),
+  status: v.picklist(['pending', 'active', 'replaced', 'earlier']),
+  unusedAt: v.optional(v.array(v.string())),
+  isExposed: flag,
+  isUnfinished: flag,
+  hasEarlierKeys: flag,
+  recipient: v.optional(v.string()),
+  sealedKey: v.optional(v.string()),
+  isClaim: flag,
+};
+
+/** The key list as it is stored. Keys without a private part stand apart, because release 0.9 takes them for damage. */
+interface SavedKeys {
+  readonly keys: KeyList;
+  /** Each with its position in the whole list. */
+  readonly publicKeys?: readonly { readonly at: number; readonly stored: StoredKey }[] | undefined;
+}
+
+const keysSchema: v.Schema<SavedKeys> = v.object({
+  keys: v.array(v.object(storedKey)),
+  publicKeys: v.optional(v.array(v.object({ at: v.int(0), stored: v.object(storedKey) }))),
 });
+
+const isPrivate = ({ key, ownerScalar }: StoredKey): boolean => (key ?? ownerScalar) !== undefined;
+
+function splitKeys(keys: KeyList): SavedKeys {
+  const publicKeys = keys.flatMap((stored, at) => (isPrivate(stored) ? [] : { at, stored }));
+  return publicKeys.length === 0 ? { keys } : { keys: keys.filter(isPrivate), publicKeys };
+}
+
+function joinKeys({ keys, publicKeys = [] }: SavedKeys): KeyList {
+  const all = [...keys];
+  for (const { at, stored } of publicKeys) all.splice(at, 0, stored);
+  return all;
+}
 
 export const KEY_RECORD_PREFIX = 'holdfast.keys.';
 
@@ -68,7 +89,7 @@ export class KeyRecord {
     const text = await useKeyStore('read', () => this.#store.getItem(this.#name));
     if (text === undefined || text === null) return [];
     try {
-      const { keys } = parseRecord(keysSchema, text, 'the key store');
+      const keys = joinKeys(parseRecord(keysSchema, text, 'the key store'));
       if (keys.every(({ key, ownerScalar, owner }) => key ?? ownerScalar ?? owner)) return keys;
     } catch (error) {
       if (error instanceof HoldfastError && error.code === 'unrecognised') throw error;
@@ -83,7 +104,7 @@ export class KeyRecord {
 
   async save(keys: KeyList): Promise<void> {
     await useKeyStore('written', () =>
-      this.#store.setItem(this.#name, serialiseRecord(keysSchema, { keys })),
+      this.#store.setItem(this.#name, serialiseRecord(keysSchema, splitKeys(keys))),
     );
   }
 

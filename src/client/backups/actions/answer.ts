@@ -101,11 +101,20 @@ async function snapshotBeforeCorruption(
   return source?.info.isCorrupt && !knownId ? undefined : source?.entry.id;
 }
 
+/** If an alert names one of the app's databases, returns its snapshot. Only a whole restore can replace a database. */
+function snapshotWithDatabase({ record, layout }: BackupsContext, alert: DataAlert): string | undefined {
+  if (alert.kind !== 'vanished-files' && alert.kind !== 'unrestored-files') return undefined;
+  const groups = alert.kind === 'vanished-files' ? [...record.losses].reverse() : record.awaited;
+  return groups.find(({ files }) => files.some(({ name }) => layout.isDatabase(name)))?.snapshot;
+}
+
 async function beginRestoreFor(
   context: BackupsContext,
   alert: DataAlert,
   permission: Permission,
 ): Promise<void> {
+  const withDatabase = snapshotWithDatabase(context, alert);
+  if (withDatabase !== undefined) return beginRestore(context, { ...permission, id: withDatabase });
   switch (alert.kind) {
     case 'vanished-files':
       permission.requirePerson();
@@ -192,11 +201,13 @@ const giveUp: AnswerHandler = async (context, alert, permission) => {
 };
 
 const deleteBackups: AnswerHandler = async (context, alert, permission) => {
-  const { withPinned = false } = context.record.full?.earlier ?? {};
+  const { earlier, holders = [] } = context.record.full ?? {};
+  const { withPinned = false } = earlier ?? {};
+  const devices = new Set(holders.filter(({ kind }) => kind === 'device').map(({ label }) => label));
   const pinned = withPinned
     ? ' They include what a restore has replaced or brought in the last 30 days.'
     : '';
-  const message = `The earlier backups of all your devices will be deleted for good, so you cannot go back to an earlier day.${pinned} Each device’s last backup stays.`;
+  const message = `The earlier backups of all your devices (${[...devices].join(', ')}) will be deleted for good, so you cannot go back to an earlier day.${pinned} Each device’s last backup stays.`;
   requireConsent('backed-up-data', message, permission.accept);
   permission.requirePerson();
   const remote = await context.remoteForBackup();

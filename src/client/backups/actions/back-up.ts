@@ -4,6 +4,7 @@
  */
 import { HoldfastError } from '#protocol/base';
 import { EarlyResult } from '../../account/results.ts';
+import type { AccountProblem } from '../../account/state/types.ts';
 import { explainFileError } from '../../history/files/file-system.ts';
 import { unlessFailed } from '../../history/session.ts';
 import { BEYOND_LIMITS } from '../../history/writer/limits.ts';
@@ -13,12 +14,19 @@ import { hasData, withPreparedData } from '../local/app-data.ts';
 import { claimData } from '../local/owner.ts';
 import { namesOfSkipped } from '../local/skipped.ts';
 import { describeFiles } from '../state/messages.ts';
-import { backupProblemOf, hasCode, OTHER_ACCOUNT, unlessUnavailable } from '../state/problems.ts';
+import {
+  backupProblemOf,
+  hasCode,
+  OTHER_ACCOUNT,
+  unlessUnavailable,
+  unlistedProblemOf,
+} from '../state/problems.ts';
 import { isForeign } from '../state/record.ts';
 import type { BackupResult } from '../state/types.ts';
 import { deliverAwaited, expectAwaited } from './deliver.ts';
 import { checkIfDue, markKey, markTurnedOff, prune } from './maintenance.ts';
 import { adoptOldNote } from './old-restore-note.ts';
+import { checkOverwritten } from './overwritten.ts';
 import { saveWithinQuota } from './quota.ts';
 import { expectReplaced, saveReplaced } from './replaced-data.ts';
 import type { SavedSnapshot } from './snapshot.ts';
@@ -65,17 +73,23 @@ async function save(
   await claimData(context);
   // Note the backup as interrupted until it ends.
   if (await hasData(context)) await context.update(({ problem = INTERRUPTED }) => ({ problem }));
-  const snapshot = async (): Promise<SavedSnapshot> => {
-    const saved = await withPreparedData(context, (data) => saveWithinQuota(context, remote, data));
-    onSaved(saved);
-    return saved;
-  };
-  const { id, hasMetDamage } = await snapshot();
+  const snapshot = (): Promise<SavedSnapshot> =>
+    withPreparedData(context, (data) => saveWithinQuota(context, remote, data));
+  let saved = await snapshot();
+  // A snapshot counts only once nothing that it reuses is known to be overwritten.
+  if ((await checkOverwritten(context, remote)).includes(saved.id)) saved = await snapshot();
+  onSaved(saved);
   if (!maintains) return;
   await prune(context, remote);
   // If the check finds the new snapshot damaged, back up again. That replaces the damage, so the person need
   // not wait a day for a usable backup.
-  if ((await checkIfDue(context, remote, hasMetDamage)).includes(id)) await snapshot();
+  if ((await checkIfDue(context, remote, saved.hasMetDamage)).includes(saved.id)) onSaved(await snapshot());
+}
+
+/** Says why a snapshot lacks files, if the developer can mend that. */
+function problemIn({ isTooLarge, openDatabases }: SavedSnapshot): AccountProblem | undefined {
+  if (isTooLarge) return TOO_LARGE;
+  return openDatabases.length > 0 ? unlistedProblemOf(openDatabases) : undefined;
 }
 
 /** Describes a backup that has ended with these errors. @throws `configuration` */
@@ -96,8 +110,9 @@ export function resultOf(
   const lacking: string[] = [];
   if (names.length > 0) lacking.push(describeFiles(names));
   if (hasAside) lacking.push('what a restore has replaced');
+  const advice = problemIn(saved);
   const rest = {
-    ...(saved.isTooLarge && { problem: TOO_LARGE }),
+    ...(advice && { problem: advice }),
     ...failure,
     ...(saved.findings.length > 0 && { databaseFindings: saved.findings }),
   };

@@ -67,7 +67,11 @@ async function chooseBackup(
   // since.
   if (isOnly || (accept?.includes('several-backups') && proposed === first.entry.id)) return first;
   await context.update(() => ({ proposed: first.entry.id }), true);
-  return ask('several-backups', questionAbout(first, all, nowMs), accept);
+  const subject = {
+    proposal: first.info,
+    choices: all.map(({ info }) => ({ ...info, isProposed: info === first.info })),
+  };
+  return ask('several-backups', questionAbout(first, all, nowMs), accept, subject);
 }
 
 /** Returns the requested snapshot, or that of an unfinished restore, or else one of the devices' backups. */

@@ -1,5 +1,5 @@
 /** Downloads the awaited files: those that a restore has not delivered yet. */
-import { type Placement, REFUSED, restoreFiles } from '../../history/files/restore-files.ts';
+import { IN_USE, type Placement, REFUSED, restoreFiles } from '../../history/files/restore-files.ts';
 import { bytesOf } from '../../history/lineage/gone.ts';
 import type { Snapshot } from '../../history/snapshot.ts';
 import type { BackupsContext } from '../context.ts';
@@ -7,7 +7,9 @@ import { stampOfFile } from '../local/app-data.ts';
 import { moveFileAside } from '../local/aside.ts';
 import { withDeliveryJournal } from '../local/delivered.ts';
 import { databaseOf } from '../local/layout.ts';
+import { isInUse, isOpenDatabase } from '../local/open-databases.ts';
 import { removePartialFiles } from '../local/settle.ts';
+import { hasWholePages } from '../local/sqlite-files.ts';
 import { snapshotsFor } from '../remote/sources.ts';
 import { type AwaitedFile, type AwaitedFiles, withoutAwaited } from '../state/record.ts';
 
@@ -22,19 +24,35 @@ const awaitedFrom = ({ record }: BackupsContext, id: string): AwaitedFiles[] =>
 const asEnded = (
   context: BackupsContext,
   group: AwaitedFiles,
-  refused: ReadonlySet<string>,
+  reasons: ReadonlyMap<string, string>,
+  unlisted: ReadonlySet<string>,
 ): AwaitedFiles => ({
   ...group,
   files: group.files.map((file) => {
     const stamp = stampOfFile(context, file.name);
     return {
       ...file,
-      isBlocked: stamp !== undefined && stamp !== file.overwrites,
-      isRefused: refused.has(file.name),
+      isBlocked: context.layout.isDatabase(file.name) || (stamp !== undefined && stamp !== file.overwrites),
+      isRefused: reasons.get(file.name)?.startsWith(REFUSED) === true,
+      isInUse: unlisted.has(file.name),
     };
   }),
   hasEnded: true,
 });
+
+/** Returns the names of the undelivered files that belong to open databases which the app has not listed. */
+async function unlistedAmong(
+  context: BackupsContext,
+  reasons: ReadonlyMap<string, string>,
+): Promise<Set<string>> {
+  const unlisted = new Set<string>();
+  for (const [name, why] of reasons) {
+    const database = databaseOf(name);
+    if (!context.layout.isDatabase(database) && (why === IN_USE || (await isOpenDatabase(context, database))))
+      unlisted.add(name);
+  }
+  return unlisted;
+}
 
 /** Adds the size of the awaited files to the call's progress total. */
 export function expectAwaited({ progress, record }: BackupsContext): void {
@@ -42,19 +60,29 @@ export function expectAwaited({ progress, record }: BackupsContext): void {
 }
 
 /** Lists a snapshot's ordinary files, which are restored into the folder as they are. */
-export function plainFilesOf({ layout }: BackupsContext, { items, info }: Snapshot): AwaitedFile[] {
-  const mainName = layout.mainNameIn(info);
-  return items
-    .filter(({ name }) => databaseOf(name) !== mainName && layout.isPlainFile(layout.pathOf(name)))
+export function plainFilesOf({ layout }: BackupsContext, snapshot: Snapshot): AwaitedFile[] {
+  const databases = layout.databases.map((file) => layout.nameIn(snapshot, file));
+  // Release 0.9 stored the shared memory of an open database, which SQLite builds anew.
+  const isSharedMemory = (name: string): boolean =>
+    name.endsWith('-shm') &&
+    snapshot.items.some((item) => item.name === databaseOf(name) && hasWholePages(item.bytes));
+  return snapshot.items
+    .filter(({ name }) => !databases.includes(databaseOf(name)) && layout.isPlainFile(layout.pathOf(name)))
+    .filter(({ name }) => !isSharedMemory(name))
     .map(({ name, bytes }) => ({ name, bytes }));
 }
 
-/** @param refused gets the names of the files that this device cannot hold */
+function bytesOfDatabases({ files, layout }: BackupsContext, volume: string): number {
+  const onVolume = layout.databases.filter((file) => file.volume === volume);
+  return onVolume.reduce((sum, { path }) => sum + (files.find(path)?.bytes ?? 0), 0);
+}
+
+/** @param reasons gets, by its name, why each file has failed */
 async function deliverFrom(
   context: BackupsContext,
   snapshot: Snapshot,
   groups: readonly AwaitedFiles[],
-  refused: Set<string>,
+  reasons: Map<string, string>,
 ): Promise<void> {
   const byName = new Map<string, AwaitedFile>();
   const groupOf = new Map<string, AwaitedFiles>();
@@ -67,6 +95,7 @@ async function deliverFrom(
   const placement: Omit<Placement, 'onPlaced'> = {
     isWanted: (name) => !context.isDeleted(name),
     mayOverwrite: (name, { bytes, stamp }) => bytes === 0 || stamp === byName.get(name)?.overwrites,
+    isInUse: (name, there) => isInUse(context, name, there),
     onOverwrite: (name) => moveFileAside(context, name, groupOf.get(name)?.asideId),
   };
   const needed = new Set([...byName.keys()].map((name) => layout.volumeOf(name)));
@@ -77,11 +106,11 @@ async function deliverFrom(
         // Compare the size too, because another snapshot may have another file under this name.
         only: ({ name, bytes }) => byName.get(name)?.bytes === bytes && layout.volumeOf(name) === volume,
         within: volume,
-        // Leave room for the copy of the database that each backup makes.
-        spareBytes: volume === layout.mainVolume ? (files.find(layout.main.path)?.bytes ?? 0) : 0,
+        // Leave room for the copies of the databases that each backup makes.
+        spareBytes: bytesOfDatabases(context, volume),
         placement: { ...placement, onPlaced },
       });
-      for (const { name, why } of failed) if (why.startsWith(REFUSED)) refused.add(name);
+      for (const { name, why } of failed) reasons.set(name, why);
     });
 }
 
@@ -93,19 +122,22 @@ export async function deliverAwaited(context: BackupsContext): Promise<void> {
   // Behind a link, release 0.9 stored the live database as plain files too. That shows only once it is in place.
   const { layout } = context;
   await context.update((record) =>
-    withoutAwaited(record, (name) => layout.isPartOfMain(layout.pathOf(name))),
+    withoutAwaited(record, (name) => layout.databaseWith(layout.pathOf(name)) === layout.main),
   );
   const ids = new Set(
     context.record.awaited.filter(({ hasEnded }) => !hasEnded).map(({ snapshot }) => snapshot),
   );
   for (const id of ids) {
-    const refused = new Set<string>();
+    const reasons = new Map<string, string>();
     for await (const snapshot of snapshotsFor(context, id)) {
-      await deliverFrom(context, snapshot, awaitedFrom(context, id), refused);
+      await deliverFrom(context, snapshot, awaitedFrom(context, id), reasons);
       if (awaitedFrom(context, id).length === 0) break;
     }
+    const unlisted = await unlistedAmong(context, reasons);
     await context.update(({ awaited }) => ({
-      awaited: awaited.map((group) => (isOpen(id)(group) ? asEnded(context, group, refused) : group)),
+      awaited: awaited.map((group) =>
+        isOpen(id)(group) ? asEnded(context, group, reasons, unlisted) : group,
+      ),
     }));
     removePartialFiles(context);
   }

@@ -3,30 +3,30 @@
 import { BackupAccount } from '../../account/backup-account.ts';
 import type { Loss } from '../../account/results.ts';
 import { union } from '../../history/device-state.ts';
-import { LOG_SUFFIXES, restoreFiles } from '../../history/files/restore-files.ts';
+import { restoreFiles } from '../../history/files/restore-files.ts';
 import { NoRoom } from '../../history/files/room.ts';
-import type { SizedItem } from '../../history/format/record.ts';
 import { bytesOf } from '../../history/lineage/gone.ts';
 import { unlessFailed } from '../../history/session.ts';
 import type { Snapshot } from '../../history/snapshot.ts';
 import type { BackupsContext } from '../context.ts';
-import { hasData, stampOfFile, stampsOfFiles } from '../local/app-data.ts';
-import { MARKS_FILE } from '../local/layout.ts';
+import { hasDataToReplace, stampOfFile, stampsOfFiles } from '../local/app-data.ts';
+import { type DatabaseFile, MARKS_FILE } from '../local/layout.ts';
 import { openSource, type SnapshotSource } from '../remote/sources.ts';
 import { describeBackup } from '../state/messages.ts';
 import { backupProblemOf, type Permission, refuse } from '../state/problems.ts';
 import { plainFilesOf } from './deliver.ts';
 import { writePins } from './maintenance.ts';
 import type { DownloadedSnapshot } from './replace.ts';
-import { requireOwnDatabase, requireReplacement } from './replace.ts';
+import { itemsOfDatabase, requireOwnDatabase, requireReplacement } from './replace.ts';
 
 /**
  * Tells whether the snapshot has the main file (the database, or the file of lineage markers). For an app without a
  * database, a snapshot from before lineage markers existed is usable too.
  */
-function hasMainFile({ layout, database }: BackupsContext, { items, info }: Snapshot): boolean {
+function hasMainFile({ layout, database }: BackupsContext, snapshot: Snapshot): boolean {
+  const { items, info } = snapshot;
   const has = (name: string): boolean => items.some((item) => item.name === name);
-  if (has(layout.mainNameIn(info))) return true;
+  if (has(layout.nameIn(snapshot, layout.main))) return true;
   if (database !== undefined && !has(MARKS_FILE) && items.length === info.items)
     refuse('no-database', `There is no ${layout.main.name} in ${describeBackup(info)}. Choose another.`);
   return items.length !== info.items;
@@ -45,7 +45,7 @@ async function differsInFiles(context: BackupsContext, snapshot: Snapshot): Prom
 }
 
 /**
- * Notes the restore as begun, and downloads the main file to a staging folder.
+ * Notes the restore as begun, and downloads the databases to staging folders.
  * @returns undefined if the snapshot is damaged or gone
  */
 export async function downloadSnapshot(
@@ -53,7 +53,7 @@ export async function downloadSnapshot(
   source: SnapshotSource,
   { accept, requirePerson }: Permission,
 ): Promise<Pick<DownloadedSnapshot, 'snapshot' | 'staged'> | undefined> {
-  const hadData = await hasData(context);
+  const hadData = await hasDataToReplace(context);
   if (hadData) requireReplacement(source.info, accept);
   await requireOwnDatabase(context, accept);
   const compared = await requireConsentForFiles(context, source, accept);
@@ -64,10 +64,19 @@ export async function downloadSnapshot(
 
   const snapshot = compared ?? (await openSource(context, source));
   if (snapshot === undefined) return undefined;
-  expectProgress(context, snapshot, source, hadData);
-  if (!hasMainFile(context, snapshot)) return { snapshot, staged: undefined };
-  const staged = await downloadMainFile(context, snapshot, source);
-  return staged === undefined ? undefined : { snapshot, staged };
+  expectProgress(context, snapshot, hadData);
+  const staged = new Map<DatabaseFile, string>();
+  if (!hasMainFile(context, snapshot)) return { snapshot, staged };
+  for (const file of context.layout.databases) {
+    // A snapshot may be older than one of the app's further databases. In a damaged one, any may be lost.
+    const isOptional = file !== context.layout.main && snapshot.items.length === snapshot.info.items;
+    if (isOptional && itemsOfDatabase(context, snapshot, file).length === 0) continue;
+    const path = await downloadDatabase(context, snapshot, source, file);
+    if (path === undefined) return undefined;
+    staged.set(file, path);
+  }
+  context.progress.finish('database');
+  return { snapshot, staged };
 }
 
 /**
@@ -97,53 +106,35 @@ async function noteChosen(context: BackupsContext, { remote, entry, info }: Snap
   await writePins(context, remote).catch(unlessFailed);
 }
 
-/**
- * Tells whether an item is the main file, or a log that belongs to it. Replaced data was not copied through a
- * database connection, so its latest writes may be only in the log.
- */
-function isPartOfMainFile(
-  { layout }: BackupsContext,
-  { info }: SnapshotSource,
-  { name }: SizedItem,
-): boolean {
-  const mainName = layout.mainNameIn(info);
-  if (name === mainName) return true;
-  return info.isReplaced === true && LOG_SUFFIXES.some((suffix) => name === mainName + suffix);
-}
-
-function expectProgress(
-  context: BackupsContext,
-  snapshot: Snapshot,
-  source: SnapshotSource,
-  hadData: boolean,
-): void {
+function expectProgress(context: BackupsContext, snapshot: Snapshot, hadData: boolean): void {
   const { files, layout, progress } = context;
   progress.expect(
     'database',
-    bytesOf(snapshot.items.filter((item) => isPartOfMainFile(context, source, item))),
+    bytesOf(layout.databases.flatMap((file) => itemsOfDatabase(context, snapshot, file))),
   );
   if (hadData) progress.expect('replaced-data', files.find(layout.main.path)?.bytes ?? 0);
   progress.expect('files', bytesOf(plainFilesOf(context, snapshot)));
 }
 
 /** @returns the path of the downloaded file; undefined if it is damaged */
-async function downloadMainFile(
+async function downloadDatabase(
   context: BackupsContext,
   snapshot: Snapshot,
   source: SnapshotSource,
+  file: DatabaseFile,
 ): Promise<string | undefined> {
-  const { files, layout, progress } = context;
-  const folder = layout.stagingFor(source.entry.id);
-  const staged = `${folder}/${layout.mainNameIn(source.info)}`;
+  const { files, layout } = context;
+  const folder = `${file.temporary}/${source.entry.id}`;
+  const staged = `${folder}/${layout.nameIn(snapshot, file)}`;
+  const wanted = itemsOfDatabase(context, snapshot, file);
   try {
     const { failed } = await restoreFiles(files, snapshot, folder, {
       ...context.during('database'),
       // Allow overwriting: after a power cut, Expo may have left a damaged file there.
       placement: { isWanted: () => true, mayOverwrite: () => true, onPlaced: () => undefined },
-      only: (item) => isPartOfMainFile(context, source, item),
+      only: (item) => wanted.includes(item),
       spareBytes: 0,
     });
-    progress.finish('database');
     return failed.length === 0 && files.find(staged) ? staged : undefined;
   } catch (error) {
     if (!(error instanceof NoRoom)) throw error;

@@ -5,7 +5,7 @@ import { heldBy, lineagesOf } from '../../history/entry.ts';
 import { keyIdOf } from '../../history/format/epoch.ts';
 import type { HistoryCallOptions } from '../../history/types.ts';
 import type { BackupsContext } from '../context.ts';
-import { hasData, withPreparedData } from '../local/app-data.ts';
+import { hasData, presentDatabases, withPreparedData } from '../local/app-data.ts';
 import { claimData } from '../local/owner.ts';
 import type { RemoteHistory } from '../remote/remote-history.ts';
 import { listBackups } from '../remote/sources.ts';
@@ -112,6 +112,14 @@ async function makeRoom(
   await deleteBefore(context, remote, latest, context.control);
 }
 
+/** Rebuilds the databases, and notes how much they have shrunk, so that the next backup takes it for no loss. */
+async function vacuum(context: BackupsContext, latest: SavedSnapshot): Promise<void> {
+  let fraction = 1;
+  for (const database of await presentDatabases(context))
+    fraction = Math.min(fraction, await database.vacuum());
+  await context.update(() => ({ vacuumed: { snapshot: latest.id, fraction } }));
+}
+
 export async function erase(
   context: BackupsContext,
   { accept, requirePerson }: Permission,
@@ -140,8 +148,7 @@ export async function erase(
 
   // Drop unfinished uploads: an interrupted erasure leaves a partial copy, which no later erasure can use.
   await prune(context, remote, { dropUnfinished: true });
-  const fraction = (await context.database?.vacuum()) ?? 1;
-  await context.update(() => ({ vacuumed: { snapshot: latest.id, fraction } }));
+  await vacuum(context, latest);
   const repacked = await withPreparedData(context, async (data) => {
     const first = await trySnapshot(context, remote, data, { repack: true });
     if (first === undefined) await makeRoom(context, remote, latest);

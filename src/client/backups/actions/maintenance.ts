@@ -53,7 +53,13 @@ export async function prune(
 ): Promise<Pruned> {
   await writePins(context, remote);
   const { keepDays = KEEP_DAYS } = context.options;
-  const pruned = await remote.history.prune({ keep: KEEP_NEWEST, keepDays, ...options, ...context.control });
+  const pruned = await remote.history.prune({
+    keep: KEEP_NEWEST,
+    keepDays,
+    isOwnSetting: true,
+    ...options,
+    ...context.control,
+  });
   await noteRemoved(context, pruned);
   return pruned;
 }

@@ -3,7 +3,7 @@ import { fail } from '#protocol/base';
 import { BackupAccount } from '../../account/backup-account.ts';
 import type { Snapshot } from '../../history/snapshot.ts';
 import type { BackupsContext } from '../context.ts';
-import { hasData, sizeOfFile } from '../local/app-data.ts';
+import { hasData, presentDatabases, sizeOfFile, stampOfDatabases } from '../local/app-data.ts';
 import { findSource } from '../remote/sources.ts';
 import { isForeign } from '../state/record.ts';
 
@@ -20,17 +20,21 @@ export async function openSnapshot(context: BackupsContext, id: string): Promise
 }
 
 /** Tells whether a restore is about to bring this snapshot, or the device still has all of its data. */
-async function showsNothingNew(context: BackupsContext, { info, items }: Snapshot): Promise<boolean> {
+async function showsNothingNew(context: BackupsContext, snapshot: Snapshot): Promise<boolean> {
   const { record, database, layout, owner } = context;
-  const { id } = info;
+  const { id } = snapshot.info;
   if (isForeign(record, owner)) return false;
   if (id === record.chosen) return true;
 
   // Even the last backup has the messages and files that were deleted since.
   if (id !== (record.last?.id ?? record.restoredFrom) || !(await hasData(context))) return false;
   // A backup that has failed leaves a new stamp, but clears `change` if the app had written before it.
-  const isUnwritten = record.change !== undefined && database?.stamp() === record.databaseStamp;
+  const isUnwritten =
+    record.change !== undefined && (await stampOfDatabases(context)) === record.databaseStamp;
   if (database !== undefined && !isUnwritten) return false;
-  const mainName = layout.mainNameIn(info);
-  return items.every(({ name, bytes }) => name === mainName || sizeOfFile(context, name) === bytes);
+  const databases = (await presentDatabases(context)).map(({ file }) => file);
+  const names = [layout.main, ...databases].map((file) => layout.nameIn(snapshot, file));
+  return snapshot.items.every(
+    ({ name, bytes }) => names.includes(name) || sizeOfFile(context, name) === bytes,
+  );
 }

@@ -23,9 +23,10 @@ export async function noteOtherBackup(
   const others = otherDevicesBackups(catalogue, own);
   // Prefer the device's own last backup: if the data does not descend from it, the data was recreated or rolled
   // back. Otherwise report a backup only if the data has no ancestors. Data with ancestors came from another
-  // device, and lacks nothing.
+  // device, and lacks nothing. Nor does the data of an app that synchronises its devices.
+  const lacksOthers = own.length === 0 && !context.options.syncsDevices;
   const found =
-    others.find(({ id }) => id === context.record.last?.id) ?? (own.length === 0 ? others[0] : undefined);
+    others.find(({ id }) => id === context.record.last?.id) ?? (lacksOthers ? others[0] : undefined);
   const otherBackup = found && { backup: describeEntry(catalogue, found), noticedAtMs: context.clock() };
   await context.update(() => ({ isNew: false, otherBackup }));
 }

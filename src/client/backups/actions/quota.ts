@@ -117,6 +117,22 @@ async function findEarlier(
   return undefined;
 }
 
+/** Estimates the upload of what has changed in the databases since the last backup. */
+async function bytesOfChanges(
+  { record, files }: BackupsContext,
+  space: StorageSpace,
+  data: PreparedData,
+): Promise<number> {
+  let total = 0;
+  for (const { database, path, changes } of data.copies)
+    total += await space.bytesToUpdate(
+      record.last?.id,
+      database.name,
+      changes?.content() ?? files.read(path),
+    );
+  return total;
+}
+
 /**
  * Records the details of the alert `storage-full`.
  * @param partial undefined if not even the database fits
@@ -132,11 +148,7 @@ async function noteShortage(
   const leftOut = partial?.leftOut ?? [];
   const contentBytes = partial
     ? bytesOf(sizesOfFiles(context, leftOut))
-    : await space.bytesToUpdate(
-        context.record.last?.id,
-        context.layout.main.name,
-        data.changes?.content() ?? context.files.read(data.file),
-      );
+    : await bytesOfChanges(context, space, data);
   const neededBytes = contentBytes + OVERHEAD_BYTES;
   const earlier = await findEarlier(context, space, neededBytes - (await roomIn(context, remote)));
   const { bytes: otherKeyBytes } = await remote.otherKeys();
@@ -163,9 +175,7 @@ async function beginUnderKey(
   const catalogue = await remote.catalogue();
   const previous = context.record.last?.id ?? context.record.restoredFrom;
   const loss =
-    previous &&
-    !catalogue.keys.epochOf(previous) &&
-    (await lossSinceReset(context, previous, data.usedBytes));
+    previous && !catalogue.keys.epochOf(previous) && (await lossSinceReset(context, previous, data));
   if (loss) await noteLoss(context, loss);
   // If all snapshots belong to another key, write a small first snapshot. Otherwise no prune could delete an upload
   // that exceeded the quota: prunes keep packs that are older than this key's first record.

@@ -8,6 +8,7 @@ import type { Item } from '../../history/types.ts';
 import type { BackupsContext } from '../context.ts';
 import { asideFoldersOf, asideMainOf, hasBrokenLink, removeAside } from '../local/aside.ts';
 import { unsealKey } from '../local/database-key.ts';
+import { databaseOf } from '../local/layout.ts';
 import type { RemoteHistory } from '../remote/remote-history.ts';
 import { hasCode } from '../state/problems.ts';
 import { filesToReplace, matcherOf, type ReplacedData } from '../state/record.ts';
@@ -28,8 +29,12 @@ async function movedItemsOf(context: BackupsContext, { id }: ReplacedData): Prom
   for (const folder of asideFoldersOf(context, id))
     for await (const item of new FileList(files, control).itemsIn(folder, {
       compress: options.compressFiles ?? true,
-    }))
-      items.push(item);
+    })) {
+      const isDatabase = layout.isDatabase(databaseOf(item.name));
+      items.push(
+        isDatabase ? { ...itemOfFile(files, item.name, `${folder}/${item.name}`), inPlace: true } : item,
+      );
+    }
   return items;
 }
 
@@ -41,7 +46,15 @@ async function upload(context: BackupsContext, remote: RemoteHistory, aside: Rep
   const { items: present } = await itemsOfFolder(context, (name) => waiting.has(name));
   const isDeleted = matcherOf(aside.deleted);
   let endsBackup = false;
-  const policy = policyOf(context, remote, { ...aside, key: await unsealKey(context, aside) });
+  const isMoved = ({ name }: { readonly name: string }): boolean => moved.some((item) => item.name === name);
+  const otherDatabases = aside.otherDatabases?.filter(isMoved);
+  const policy = policyOf(context, remote, {
+    ...aside,
+    otherDatabases,
+    key: await unsealKey(context, aside),
+  });
+  // A further database that has stayed on the device keeps its stored copy.
+  const stayed = context.layout.databases.slice(1).filter((file) => !isMoved(file));
   const { id, skipped } = await remote.backUp(
     [...new Map([...present, ...moved].map((item) => [item.name, item])).values()],
     {
@@ -50,6 +63,7 @@ async function upload(context: BackupsContext, remote: RemoteHistory, aside: Rep
       skipUnreadable: true,
       policy: {
         ...policy,
+        awaited: [...policy.awaited, ...stayed.map(({ name }) => name)],
         replacedBy: { mark: aside.restoredMark },
         restoredFrom: aside.restoredFrom,
         isDeleted: (name) => policy.isDeleted(name) || isDeleted(name),

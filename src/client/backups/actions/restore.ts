@@ -8,11 +8,13 @@ import { unlessFailed } from '../../history/session.ts';
 import type { BackupsContext } from '../context.ts';
 import { hasData, stampOfFile, stampsOfFiles } from '../local/app-data.ts';
 import { removeEmptyAside } from '../local/aside.ts';
+import { databaseOf } from '../local/layout.ts';
 import { removeLeftovers, removePartialFiles } from '../local/settle.ts';
 import { findSource } from '../remote/sources.ts';
+import { afterCancel } from '../state/after-restore.ts';
 import { describeBackup, describeFiles, describeSkipped } from '../state/messages.ts';
-import { backupProblemOf, refuse, requireConsent } from '../state/problems.ts';
-import { type AwaitedFiles, afterCancel, awaitedNames } from '../state/record.ts';
+import { backupProblemOf, refuse, requireConsent, unlistedProblemOf } from '../state/problems.ts';
+import { type AwaitedFiles, awaitedNames } from '../state/record.ts';
 import { backUp } from './back-up.ts';
 import { chooseSnapshot, type RestoreRequest } from './choose.ts';
 import { deliverAwaited, expectAwaited } from './deliver.ts';
@@ -47,8 +49,7 @@ export async function beginRestore(context: BackupsContext, request: RestoreRequ
     });
     if (downloaded !== undefined) {
       await context.noteInUse();
-      await replaceData(context, { ...downloaded, source, stamps }, accept);
-      return removeLeftovers(context);
+      return replaceData(context, { ...downloaded, source, stamps }, accept);
     }
     await abandon(context);
     if (choices === CHOICES_MAX || (await findSource(context, source.entry.id)))
@@ -61,7 +62,9 @@ export async function replaceBlockingFiles(
   context: BackupsContext,
   accept: readonly Loss[] | undefined,
 ): Promise<void> {
-  const blocked = context.record.awaited.flatMap(({ files }) => files.filter(({ isBlocked }) => isBlocked));
+  const blocked = context.record.awaited.flatMap(({ files }) =>
+    files.filter(({ isBlocked, isInUse }) => isBlocked && !isInUse),
+  );
   const message = `${describeFiles(blocked.map(({ name }) => name))} on this device will be replaced from ${describeBackup(context.record.source)}. What is replaced stays in your backups for 30 days, and is then lost.`;
   requireConsent('device-data', message, accept);
   const aside = asideOf(context);
@@ -96,14 +99,19 @@ export async function finishRestore(context: BackupsContext): Promise<ActionResu
   if (endsBackup) await backUp(context);
   const failed = awaitedNames(context.record);
   const except = failed.length > 0 ? `, except for ${describeFiles(failed)}` : '';
-  const { source } = context.record;
+  const { source, awaited } = context.record;
+  const unlisted = awaited
+    .flatMap(({ files }) => files.filter(({ isInUse }) => isInUse))
+    .map(({ name }) => databaseOf(name));
+  if (unlisted.length > 0)
+    await context.update(() => ({ problem: unlistedProblemOf([...new Set(unlisted)]) }), true);
   return { kind: 'done', message: `Restored ${describeBackup(source)}${except}.${describeSkipped(source)}` };
 }
 
 /**
  * Begins a restore, or continues an unfinished one.
  * @param wasUnfinished whether the app saw an unfinished restore. A backup that ran first may have finished
- *   that restore since.
+ *   that restore since, or undone it.
  */
 export async function restore(
   context: BackupsContext,
@@ -111,8 +119,8 @@ export async function restore(
   wasUnfinished: boolean,
 ): Promise<ActionResult> {
   await adoptOldNote(context);
-  const { awaited, chosen } = context.record;
-  const isUnfinished = wasUnfinished || awaited.some(({ hasEnded }) => !hasEnded);
+  const { awaited, chosen, source } = context.record;
+  const isUnfinished = (wasUnfinished && source !== undefined) || awaited.some(({ hasEnded }) => !hasEnded);
   const lacksOnlyFiles =
     request.id === undefined && isUnfinished && chosen === undefined && (await hasData(context));
   if (!lacksOnlyFiles) await beginRestore(context, request);

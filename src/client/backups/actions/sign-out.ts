@@ -2,7 +2,7 @@
 import type { Loss } from '../../account/results.ts';
 import { formatTime } from '../../account/state/messages.ts';
 import type { BackupsContext } from '../context.ts';
-import { hasAnything, stampOfFile, stampsOfFiles } from '../local/app-data.ts';
+import { hasAnything, stampOfDatabases, stampOfFile, stampsOfFiles } from '../local/app-data.ts';
 import { describeFiles } from '../state/messages.ts';
 import { ask } from '../state/problems.ts';
 import { backUp } from './back-up.ts';
@@ -48,7 +48,7 @@ export async function saveBeforeSignOut(
       ? `Your last backup is from ${formatTime(last.timeMs)}.`
       : 'This device has not made a backup.';
     if (kind !== 'done') askToLoseUnsaved(kind === 'partial' ? message : `${message} ${since}`, accept);
-    if (files === (await filesNow(context)) && (context.database?.stamp() ?? '') === databaseStamp)
+    if (files === (await filesNow(context)) && (await stampOfDatabases(context)) === databaseStamp)
       return requireNoneUnrestored(context, accept);
   }
   askToLoseUnsaved('The app keeps changing its data, so the latest changes are not backed up.', accept);

@@ -3,7 +3,7 @@ import { assert, fail } from '#protocol/base';
 import { inBackground } from '../../history/concurrency.ts';
 import { union } from '../../history/device-state.ts';
 import { itemOfFile } from '../../history/files/file-item.ts';
-import type { Manifest } from '../../history/format/manifest.ts';
+import { LIMITS, type Manifest } from '../../history/format/manifest.ts';
 import type { SizedItem } from '../../history/format/record.ts';
 import type { Published } from '../../history/lineage/descent.ts';
 import { bytesOf } from '../../history/lineage/gone.ts';
@@ -12,7 +12,16 @@ import { unlessDamaged } from '../../history/session.ts';
 import type { BackedUp, Item } from '../../history/types.ts';
 import type { BackupPolicy, ReportedLoss } from '../../history/writer/policy.ts';
 import type { BackupsContext } from '../context.ts';
-import { listFiles, type PreparedData, sizeOfFile, sizesOfFiles } from '../local/app-data.ts';
+import {
+  listFiles,
+  otherDatabasesIn,
+  type PreparedData,
+  type ReadableCopy,
+  sizeOfFile,
+  sizesOfFiles,
+} from '../local/app-data.ts';
+import { isSameFile } from '../local/layout.ts';
+import { isSidecar, withoutOpenDatabases } from '../local/open-databases.ts';
 import { itemOfLink, namesOfSkipped, type SkippedFiles, sortSkipped } from '../local/skipped.ts';
 import { databaseIn, lossSince } from '../remote/comparisons.ts';
 import type { RemoteHistory } from '../remote/remote-history.ts';
@@ -55,6 +64,15 @@ export function noteLoss(context: BackupsContext, loss: ReportedLoss): Promise<v
   });
 }
 
+const isLinkToDatabase = ({ files, layout }: BackupsContext, name: string): boolean =>
+  layout.databases.some(({ path }) => isSameFile(files, path, layout.pathOf(name)));
+
+const itemOfCopy = (context: BackupsContext, { database, path, changes }: ReadableCopy): Item =>
+  changes?.item() ?? {
+    ...itemOfFile(context.files, database.name, path),
+    inPlace: context.database !== undefined,
+  };
+
 /** @param mayUpload as in `SnapshotOptions` */
 export async function itemsOfFolder(context: BackupsContext, mayUpload: SnapshotOptions['mayUpload']) {
   const list = listFiles(context, mayUpload);
@@ -63,14 +81,17 @@ export async function itemsOfFolder(context: BackupsContext, mayUpload: Snapshot
     compress: context.options.compressFiles ?? true,
   }))
     items.push(item);
+  const links = list.irregular.filter((name) => !isLinkToDatabase(context, name));
   return {
-    items: [...items, ...list.irregular.map(itemOfLink)],
+    items: [...(await withoutOpenDatabases(context, items)), ...links.map(itemOfLink)],
+    emptyFolders: list.emptyFolders.slice(0, LIMITS.folders),
     misnamed: list.misnamed.map(({ name }) => name),
   };
 }
 
 interface KnownDatabase {
   readonly usedBytes?: number | undefined;
+  readonly otherDatabases?: readonly SizedItem[] | undefined;
   readonly hasRows?: boolean | undefined;
   readonly key?: string | undefined;
   readonly damage?: number | Promise<number> | undefined;
@@ -82,7 +103,7 @@ interface KnownDatabase {
  * @param data the known facts about the database
  */
 export function policyOf(context: BackupsContext, remote: RemoteHistory, data: KnownDatabase): BackupPolicy {
-  const { usedBytes, hasRows = true, key: databaseKey, damage = 0 } = data;
+  const { usedBytes, otherDatabases = [], hasRows = true, key: databaseKey, damage = 0 } = data;
   const { database, layout, record, control } = context;
   const { name: mainName } = layout.main;
   return {
@@ -100,7 +121,9 @@ export function policyOf(context: BackupsContext, remote: RemoteHistory, data: K
     replacedBy: undefined,
     restoredFrom: undefined,
     database: database && usedBytes !== undefined ? { name: mainName, bytes: usedBytes } : undefined,
-    isDeleted: (name) => context.isDeleted(name) || layout.isExcluded(name),
+    otherDatabases,
+    emptyFolders: [],
+    isDeleted: (name) => context.isDeleted(name) || layout.isExcluded(name) || isSidecar(context, name),
     databaseIn: async (id) => database && databaseIn(remote, id, mainName, control).catch(unlessDamaged),
     onLoss: async () => undefined,
     onMissingPacks: () => undefined,
@@ -124,7 +147,7 @@ function ownPolicyOf(
   const { losses, restoredFrom, onOffer, change, vacuumed } = context.record;
   const damage = inBackground(data.integrity.then((found) => found.damage));
   return {
-    ...policyOf(context, remote, { ...data, damage }),
+    ...policyOf(context, remote, { ...data, damage, otherDatabases: otherDatabasesIn(data) }),
     restoredFrom,
     onOffer,
     change,
@@ -147,22 +170,17 @@ export async function saveSnapshot(
   data: PreparedData,
   { mayUpload, repack = false, isPreliminary }: SnapshotOptions = {},
 ): Promise<SavedSnapshot> {
-  const { name: mainName } = context.layout.main;
   const { replaced } = context.record;
   // Keep the app's reported deletions after a preliminary backup, because the next backup compares with the same
   // earlier snapshot.
   const deleted = isPreliminary ? [] : context.record.deleted;
   const replaces = replaced.filter(({ mark }) => data.marks.includes(mark)).map(({ id }) => id);
-  const { items, misnamed } = await itemsOfFolder(context, mayUpload);
-  items.unshift(
-    data.changes?.item() ?? {
-      ...itemOfFile(context.files, mainName, data.file),
-      inPlace: context.database !== undefined,
-    },
-  );
+  const { items, emptyFolders, misnamed } = await itemsOfFolder(context, mayUpload);
+  items.unshift(...data.copies.map((copy) => itemOfCopy(context, copy)));
   const reports: PolicyReports = { hasMetDamage: false };
   const policy: BackupPolicy = {
     ...ownPolicyOf(context, remote, data, reports),
+    emptyFolders,
     countSkipped: (skipped) => namesOfSkipped(sortSkipped(context, items, skipped, misnamed)).length,
   };
   const result = await remote.backUp(items, {
@@ -173,11 +191,13 @@ export async function saveSnapshot(
     repack,
     skipUnreadable: true,
   });
-  const main = result.skipped.find(({ name }) => name === mainName);
-  if (main !== undefined) fail('device-storage', `${data.file} cannot be read: ${main.why}`);
+  for (const { database, path } of data.copies) {
+    const unread = result.skipped.find(({ name }) => name === database.name);
+    if (unread !== undefined) fail('device-storage', `${path} cannot be read: ${unread.why}`);
+  }
   const { published, hasMetDamage } = reports;
   assert(published !== undefined, 'a backup that returns has published its snapshot');
-  await data.changes?.noteStored(published.manifest);
+  for (const { changes } of data.copies) await changes?.noteStored(published.manifest);
 
   const skipped = sortSkipped(context, items, result.skipped, misnamed);
   await noteResult(context, remote, result, { ...published, ...skipped, items, deleted });
@@ -251,7 +271,8 @@ async function noteResult(
   for (const { name } of skipped) saved.delete(name);
   const isSettled = ({ name, bytes }: SizedItem): boolean =>
     context.layout.isExcluded(name) ||
-    (saved.has(name) && (bytes === 0 || Boolean(sizeOfFile(context, name))));
+    (saved.has(name) &&
+      (bytes === 0 || context.layout.isDatabase(name) || Boolean(sizeOfFile(context, name))));
   const neededBytes = bytesOf(sizesOfFiles(context, made.leftOut));
   await context.update((record) => {
     // The new snapshot contains or protects all vanished files that its parent contained.

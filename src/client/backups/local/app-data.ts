@@ -1,22 +1,38 @@
 /** Inspects the app's data on this device, and copies its database after adding a mark (a lineage marker). */
 import { fail, systemRandom, toHex } from '#protocol/base';
+import { inBackground } from '../../history/concurrency.ts';
+import type { FileSystem } from '../../history/files/file-system.ts';
 import { FileList, hasLog } from '../../history/files/list-files.ts';
-import { parentOf } from '../../history/files/restore-files.ts';
 import type { SizedItem } from '../../history/format/record.ts';
 import type { BackupsContext } from '../context.ts';
 import { withMark } from '../state/record.ts';
-import { ChunkIsGone } from './changed-chunks.ts';
+import { type ChangedChunks, ChunkIsGone } from './changed-chunks.ts';
 import type { CopiedData, Database, MarkedData } from './database.ts';
 import { readKey, requireWayToKey } from './database-key.ts';
+import type { Integrity } from './integrity.ts';
+import type { DatabaseFile } from './layout.ts';
 import { readJsonLines, writeJsonLines } from './text-files.ts';
 
-/** One state of the app's data, ready to be backed up. */
-export interface PreparedData extends CopiedData {
-  /** The path of a file with the main file's content, or with only its changed chunks if `changes` is set. */
-  readonly file: string;
-  /** The key of an encrypted database. */
+/** The content of a database, or of the file of marks. */
+export interface ReadableCopy {
+  readonly database: DatabaseFile;
+  /** The path of a file with that content, or with only its changed chunks if `changes` is set. */
+  readonly path: string;
+  readonly changes?: ChangedChunks | undefined;
+  /** The size of the pages in use. */
+  readonly usedBytes: number;
+}
+
+/** One state of the app's data, ready to be backed up. The marks and `usedBytes` are those of the main file. */
+export interface PreparedData extends Omit<CopiedData, 'changes' | 'hasCipher'> {
+  /** The main file's copy comes first. */
+  readonly copies: readonly ReadableCopy[];
+  /** The key of encrypted databases. */
   readonly key?: string | undefined;
 }
+
+export const otherDatabasesIn = ({ copies }: PreparedData): SizedItem[] =>
+  copies.slice(1).map(({ database, usedBytes }) => ({ name: database.name, bytes: usedBytes }));
 
 export const listFiles = (
   { files, layout, control }: BackupsContext,
@@ -30,16 +46,36 @@ export const listFiles = (
     followed: layout.volumes,
   });
 
+async function hasContent(files: FileSystem, { path }: DatabaseFile): Promise<boolean> {
+  return files.find(path) !== undefined && (files.stat(path).bytes > 0 || (await hasLog(files, path)));
+}
+
 /**
- * Tells whether the device has any data. If the app has a database, only the database counts. It is never opened,
+ * Tells whether the device has any data. If the app has databases, only the first counts. It is never opened,
  * because opening would create it.
  */
 export async function hasData(context: BackupsContext): Promise<boolean> {
-  const { files, layout, database } = context;
-  const { path } = layout.main;
-  if (files.find(path) !== undefined && (files.stat(path).bytes > 0 || (await hasLog(files, path))))
-    return true;
-  return database === undefined && hasFiles(context);
+  if (await hasContent(context.files, context.layout.main)) return true;
+  return context.database === undefined && hasFiles(context);
+}
+
+/** Lists the app's databases that exist, and are not empty files. */
+export async function presentDatabases({ files, databases }: BackupsContext): Promise<Database[]> {
+  const present: Database[] = [];
+  for (const database of databases) if (await hasContent(files, database.file)) present.push(database);
+  return present;
+}
+
+/** Tells whether a restore would replace a database, or the files of an app that has none. */
+export async function hasDataToReplace(context: BackupsContext): Promise<boolean> {
+  return (await hasData(context)) || (await presentDatabases(context)).length > 0;
+}
+
+const joinStamps = (stamps: readonly string[]): string => stamps.join('|');
+
+/** Returns a string that changes with each write to any of the app's databases. */
+export async function stampOfDatabases(context: BackupsContext): Promise<string> {
+  return joinStamps((await presentDatabases(context)).map((database) => database.stamp()));
 }
 
 async function hasFiles(context: BackupsContext): Promise<boolean> {
@@ -51,7 +87,7 @@ async function hasFiles(context: BackupsContext): Promise<boolean> {
 
 /** Tells whether the device has anything to lose, including files without their database, and replaced data. */
 export async function hasAnything(context: BackupsContext): Promise<boolean> {
-  return context.record.aside.length > 0 || (await hasData(context)) || hasFiles(context);
+  return context.record.aside.length > 0 || (await hasDataToReplace(context)) || hasFiles(context);
 }
 
 /**
@@ -99,22 +135,52 @@ export async function markFolder({ files, layout }: BackupsContext): Promise<Pre
   await writeJsonLines(files, path, marks);
   const intact = { damage: 0, findings: [] };
   const checked = { ...intact, integrity: Promise.resolve(intact), hasCipher: false };
-  return { ...checked, marks, usedBytes: 0, hasRows: false, file: path, stampBeforeMark: '', stamp: '' };
+  return {
+    ...checked,
+    marks,
+    usedBytes: 0,
+    hasRows: false,
+    copies: [{ database: layout.main, path, usedBytes: 0 }],
+    stampBeforeMark: '',
+    stamp: '',
+  };
 }
 
-async function copyDatabase(context: BackupsContext, database: Database): Promise<PreparedData> {
-  const { files, layout } = context;
-  files.makeFolders(parentOf(layout.copy));
+async function joinIntegrity(copied: readonly CopiedData[]): Promise<Integrity> {
+  const all = await Promise.all(copied.map(({ integrity }) => integrity));
+  return {
+    damage: all.reduce((sum, { damage }) => sum + damage, 0),
+    findings: all.flatMap(({ findings }) => findings),
+  };
+}
+
+async function copyDatabases(context: BackupsContext): Promise<PreparedData> {
   const key = await readKey(context);
-  const copied = await database.markAndCopy();
+  const copied: (CopiedData & ReadableCopy)[] = [];
+  for (const database of await presentDatabases(context)) {
+    const { file } = database;
+    context.files.makeFolders(file.temporary);
+    copied.push({ ...(await database.markAndCopy()), database: file, path: file.copy });
+  }
   if (key !== (await readKey(context)))
     fail('store-unavailable', 'the key of the database changed during its copy');
-  await requireWayToKey(context, layout.copy, copied.hasCipher, key);
-  return { ...copied, file: layout.copy, key };
+  for (const { path, hasCipher } of copied) await requireWayToKey(context, path, hasCipher, key);
+  const [main] = copied;
+  if (main?.database !== context.layout.main) fail('missing', `there is no ${context.layout.main.path}`);
+  return {
+    marks: main.marks,
+    usedBytes: main.usedBytes,
+    hasRows: copied.some(({ hasRows }) => hasRows),
+    integrity: inBackground(joinIntegrity(copied)),
+    stampBeforeMark: joinStamps(copied.map(({ stampBeforeMark }) => stampBeforeMark)),
+    stamp: joinStamps(copied.map(({ stamp }) => stamp)),
+    copies: copied,
+    key,
+  };
 }
 
 /**
- * Adds a mark (a lineage marker) to the data, and keeps a copy of the database while `work` runs.
+ * Adds a mark (a lineage marker) to the data, and keeps a copy of each database while `work` runs.
  * @throws `missing` if there is no data; as `Database.markAndCopy`
  */
 export async function withPreparedData<T>(
@@ -125,15 +191,17 @@ export async function withPreparedData<T>(
   if (!(await hasData(context)))
     fail('missing', `there is no ${database ? layout.main.path : `file in ${layout.folder}`}`);
   try {
-    const data = await (database ? copyDatabase(context, database) : markFolder(context));
+    const data = await (database ? copyDatabases(context) : markFolder(context));
     await context.update((record) => withMark(record, data));
     return await work(data);
   } catch (error) {
     if (!(error instanceof ChunkIsGone)) throw error;
-    files.remove(layout.chunkList);
+    for (const { chunkList } of layout.databases) files.remove(chunkList);
     return await withPreparedData(context, work);
   } finally {
-    await database?.whenChecked();
-    await files.removeLarge(layout.copy);
+    for (const copied of context.databases) {
+      await copied.whenChecked();
+      await files.removeLarge(copied.file.copy);
+    }
   }
 }

@@ -13,7 +13,7 @@ import { chunkBytesOf, chunksOf, type Manifest } from '../../history/format/mani
 import { piecesOfSize, splitInto, streamOf } from '../../history/source.ts';
 import type { Item } from '../../history/types.ts';
 import { throwIfAborted } from '../../vault/transport/abort.ts';
-import type { Layout } from './layout.ts';
+import type { DatabaseFile } from './layout.ts';
 import { readBytes } from './text-files.ts';
 
 const CHUNK_BYTES = chunkBytesOf(true);
@@ -40,7 +40,7 @@ export type ReadDatabase = NonNullable<FileSystem['readDatabase']>;
 export class ChangedChunks {
   readonly #files: FileSystem;
   readonly #read: ReadDatabase;
-  readonly #layout: Layout;
+  readonly #database: DatabaseFile;
   readonly #signal: AbortSignal | undefined;
   #bytes = 0;
   /** The digests of this copy, with the hashes of its unchanged chunks. */
@@ -48,18 +48,23 @@ export class ChangedChunks {
   /** For each chunk, 1 if it is in the copy's file. */
   #isCopied = new Uint8Array();
 
-  constructor(files: FileSystem, read: ReadDatabase, layout: Layout, signal: AbortSignal | undefined) {
+  constructor(
+    files: FileSystem,
+    read: ReadDatabase,
+    database: DatabaseFile,
+    signal: AbortSignal | undefined,
+  ) {
     this.#files = files;
     this.#read = read;
-    this.#layout = layout;
+    this.#database = database;
     this.#signal = signal;
   }
 
   /** Reads the database, and copies the chunks that have changed. Its file must not change meanwhile. */
   async copy(): Promise<void> {
-    const { main, copy, chunkList } = this.#layout;
+    const { path, copy, chunkList } = this.#database;
     const earlier = await readBytes(this.#files, chunkList).catch(() => undefined);
-    this.#bytes = this.#files.stat(main.path).bytes;
+    this.#bytes = this.#files.stat(path).bytes;
     this.#isCopied = new Uint8Array(Math.ceil(this.#bytes / CHUNK_BYTES));
     this.#list = new Uint8Array(this.#isCopied.length * ROW_BYTES);
     this.#list.set(earlier?.subarray(0, this.#list.length) ?? []);
@@ -70,7 +75,7 @@ export class ChangedChunks {
   /** Returns the whole database, as it was when it was copied. Reading it may throw `ChunkIsGone`. */
   item(): Item {
     return {
-      name: this.#layout.main.name,
+      name: this.#database.name,
       size: this.#bytes,
       inPlace: true,
       data: () => this.content(),
@@ -84,8 +89,8 @@ export class ChangedChunks {
 
   /** Saves the list for the next backup. @param manifest the manifest of a snapshot that was made from this copy */
   async noteStored(manifest: Manifest): Promise<void> {
-    const { main, chunkList } = this.#layout;
-    const item = manifest.items.get(main.name);
+    const { name, chunkList } = this.#database;
+    const item = manifest.items.get(name);
     const list = this.#list.slice();
     let row = 0;
     for (const { hash } of item ? chunksOf(manifest, item) : []) {
@@ -106,12 +111,12 @@ export class ChangedChunks {
       await this.#files.yieldToEventLoop();
       throwIfAborted(this.#signal);
       const offset = first * CHUNK_BYTES;
-      const block = this.#read(this.#layout.main.path, offset, buffer.subarray(0, this.#bytes - offset));
+      const block = this.#read(this.#database.path, offset, buffer.subarray(0, this.#bytes - offset));
       const changed = piecesOfSize(block, CHUNK_BYTES).filter((chunk, at) =>
         this.#noteChange(first + at, chunk),
       );
       if (changed.length === 0) continue;
-      requireRoomForCopy(this.#files, parentOf(this.#layout.copy), buffer.length);
+      requireRoomForCopy(this.#files, parentOf(this.#database.copy), buffer.length);
       yield concatBytes(...changed);
     }
   }
@@ -151,14 +156,14 @@ export class ChangedChunks {
   /** Reads the copy's file. Each block gets a new buffer, so a chunk stays valid while the next ones are read. */
   async *#copiedChunks(): AsyncGenerator<Uint8Array, undefined> {
     const buffer = new Uint8Array(BLOCK_CHUNKS * CHUNK_BYTES);
-    for await (const block of splitInto(buffer, this.#files.read(this.#layout.copy), this.#signal))
+    for await (const block of splitInto(buffer, this.#files.read(this.#database.copy), this.#signal))
       yield* piecesOfSize(block.slice(), CHUNK_BYTES);
   }
 
   #checked(row: number, chunk: Uint8Array | undefined): Uint8Array {
     return chunk?.length === this.#lengthOf(row)
       ? chunk
-      : fail('device-storage', `${this.#layout.copy} ends early`);
+      : fail('device-storage', `${this.#database.copy} ends early`);
   }
 
   #lengthOf(row: number): number {
@@ -168,7 +173,7 @@ export class ChangedChunks {
   /** Reads an unchanged chunk from the database, because the storage lacks it, or its pack is being compacted. */
   #readAgain(row: number): Uint8Array {
     const buffer = new Uint8Array(this.#lengthOf(row));
-    const chunk = this.#read(this.#layout.main.path, row * CHUNK_BYTES, buffer);
+    const chunk = this.#read(this.#database.path, row * CHUNK_BYTES, buffer);
     if (!equalBytes(this.#files.sha256(chunk), digestIn(this.#list, row))) throw new ChunkIsGone();
     return chunk;
   }

@@ -27,11 +27,25 @@ export async function runSteps<T>(steps: Steps<T>): Promise<T> {
   return step.value;
 }
 
+export const asIdentifier = (name: string): string => `"${name.replace(/"/g, '""')}"`;
+export const asLiteral = (text: string): string => `'${text.replace(/'/g, "''")}'`;
+
 export class Connection {
+  /** The name of the database that the SDK works on: `main`, or that of an attached one. */
+  readonly schemaName: string;
+  /** The same, as it stands in a statement. */
+  readonly schema: string;
   readonly #query: Query;
 
-  constructor(query: Query) {
+  constructor(query: Query, schemaName = 'main') {
     this.#query = query;
+    this.schemaName = schemaName;
+    this.schema = schemaName === 'main' ? schemaName : asIdentifier(schemaName);
+  }
+
+  /** Returns the same connection, for work on an attached database. */
+  forSchema(name: string): Connection {
+    return new Connection(this.#query, name);
   }
 
   *rows(sql: string): Steps<string[][]> {

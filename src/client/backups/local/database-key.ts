@@ -10,9 +10,7 @@ import { secretOf } from '../../vault/account.ts';
 import type { BackupsContext } from '../context.ts';
 import type { DatabaseKey } from '../options.ts';
 import type { ReplacedData } from '../state/record.ts';
-
-/** How every SQLite file begins unless it is encrypted. */
-export const SQLITE_HEADER = 'SQLite format 3\0';
+import { readStart, SQLITE_HEADER } from './sqlite-files.ts';
 
 const NO_WAY_TO_KEY =
   'the database is encrypted, so a backup without its key would be useless: pass "databaseKey" to openBackups';
@@ -59,30 +57,26 @@ export async function requireWayToKey(
   key: string | undefined,
 ): Promise<void> {
   if (key !== undefined || context.options.databaseKey === 'kept-elsewhere') return;
-  let isEncrypted = hasCipher;
-  for await (const start of context.files.read(file)) {
-    isEncrypted ||= String.fromCharCode(...start.subarray(0, SQLITE_HEADER.length)) !== SQLITE_HEADER;
-    break;
-  }
-  if (!isEncrypted) return;
+  const start = await readStart(context.files, file);
+  if (!hasCipher && (start === '' || start === SQLITE_HEADER)) return;
   requireKeyOption(context);
   fail('store-unavailable', 'the database is encrypted, and "databaseKey.get" has returned no key');
 }
 
-/** Returns the cipher for a restore's database key. Each restore has a new id, so a cipher encrypts only once. */
+/** Returns the cipher for a restore's database key. Each key has a new id, so a cipher encrypts only once. */
 const cipherOf = ({ platform }: BackupsContext, backupKey: string, id: string): ObjectCipher =>
   new ObjectCipher(platform.primitives, Epoch.of(secretOf(backupKey)), `database keys/${id}`);
 
-/** Encrypts the key of a database that a restore is about to replace. */
-export async function sealKey(context: BackupsContext, key: string, asideId: string): Promise<string> {
+/** Encrypts the key of a database that a restore is about to move. @param id used for no other key */
+export async function sealKey(context: BackupsContext, key: string, id: string): Promise<string> {
   const [backupKey = fail('not-found', 'this device has no key')] = await context.account.keysForRestore();
-  return toBase64url(await cipherOf(context, backupKey, asideId).seal(0, utf8(key)));
+  return toBase64url(await cipherOf(context, backupKey, id).seal(0, utf8(key)));
 }
 
-/** Decrypts the key of a replaced database, if it has one. */
+/** Decrypts what `sealKey` has returned, if anything. */
 export async function unsealKey(
   context: BackupsContext,
-  { id, sealedKey }: ReplacedData,
+  { id, sealedKey }: Pick<ReplacedData, 'id' | 'sealedKey'>,
 ): Promise<string | undefined> {
   if (sealedKey === undefined) return undefined;
   for (const backupKey of await context.account.keysForRestore()) {

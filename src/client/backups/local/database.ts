@@ -11,10 +11,12 @@ import { allEnded } from '../../vault/transport/all-settled.ts';
 import type { AppDatabase, Query } from '../options.ts';
 import { unlessUnavailable } from '../state/problems.ts';
 import { inAppCallback } from './app-callback.ts';
+import { filesOpenedBy, onFile, refuseOtherFile } from './attached.ts';
 import { ChangedChunks, type ReadDatabase } from './changed-chunks.ts';
 import { Connection, runSteps, type Steps } from './connection.ts';
 import { checkIntegrity, checkWhole, type Integrity } from './integrity.ts';
-import type { Layout } from './layout.ts';
+import { type DatabaseFile, isSameFile } from './layout.ts';
+import type { ListedDatabase } from './listed-databases.ts';
 import { addMark, claim, type DatabaseMarks, hasRows, nameOwner, readMarks } from './marks.ts';
 
 /**
@@ -61,7 +63,12 @@ function* beginReading(reader: Connection): Steps<void> {
 
 /** Returns a string that changes if any connection writes. It does not depend on the times of files. */
 function* writesSeenBy(connection: Connection): Steps<string> {
-  const counters = ['SELECT total_changes()', 'PRAGMA main.data_version', 'PRAGMA main.schema_version'];
+  const { schema } = connection;
+  const counters = [
+    'SELECT total_changes()',
+    `PRAGMA ${schema}.data_version`,
+    `PRAGMA ${schema}.schema_version`,
+  ];
   const counts: number[] = [];
   for (const sql of counters) counts.push(yield* connection.number(sql));
   return counts.join();
@@ -73,26 +80,32 @@ interface DatabaseEnvironment {
   readonly pausesMs: readonly number[];
   /** The account whose database it is. */
   readonly owner: string;
+  /** Whether it is the first database, which alone gets marks. */
+  readonly isMain: boolean;
 }
 
 export class Database {
+  readonly file: DatabaseFile;
   readonly #app: AppDatabase;
+  readonly #isAttached: boolean;
+  readonly #isMain: boolean;
   readonly #files: FileSystem;
-  readonly #layout: Layout;
-  readonly #path: string;
   readonly #signal: AbortSignal | undefined;
   readonly #pausesMs: readonly number[];
   readonly #owner: string;
   #checking: Promise<unknown> = Promise.resolve();
+  /** The files that the app's connection had open when it was last asked. */
+  #openedPaths: readonly string[] | undefined;
 
-  constructor(app: AppDatabase, layout: Layout, { files, signal, pausesMs, owner }: DatabaseEnvironment) {
-    this.#app = app;
-    this.#layout = layout;
-    this.#path = layout.main.path;
-    this.#files = files;
-    this.#signal = signal;
-    this.#pausesMs = pausesMs;
-    this.#owner = owner;
+  constructor({ adapter, isAttached }: ListedDatabase, file: DatabaseFile, environment: DatabaseEnvironment) {
+    this.file = file;
+    this.#app = adapter;
+    this.#isAttached = isAttached;
+    this.#isMain = environment.isMain;
+    this.#files = environment.files;
+    this.#signal = environment.signal;
+    this.#pausesMs = environment.pausesMs;
+    this.#owner = environment.owner;
   }
 
   /**
@@ -102,7 +115,7 @@ export class Database {
    */
   async markAndCopy(): Promise<CopiedData> {
     const { readDatabase, queryCopy } = this.#files;
-    if (!readDatabase || !queryCopy || this.#files.stat(this.#path).bytes < LARGE_BYTES) {
+    if (!readDatabase || !queryCopy || this.#files.stat(this.file.path).bytes < LARGE_BYTES) {
       const { damage, findings, ...beforeMark } = await this.#whenFree((lent) => this.#checkAndMark(lent));
       return {
         ...beforeMark,
@@ -111,14 +124,10 @@ export class Database {
       };
     }
     if (await this.#hasReader())
-      return this.#markAndCopyChanges(
-        new ChangedChunks(this.#files, readDatabase, this.#layout, this.#signal),
-      );
+      return this.#markAndCopyChanges(new ChangedChunks(this.#files, readDatabase, this.file, this.#signal));
     const beforeMark = await this.#whenFree((connection) => this.#mark(connection));
     const copied = (await this.#copyUnlessWritten(readDatabase)) ?? (await this.#copyUnderLock());
-    const integrity = inBackground(
-      this.#checkCopy(new Connection((sql) => queryCopy(this.#layout.copy, sql))),
-    );
+    const integrity = inBackground(this.#checkCopy(new Connection((sql) => queryCopy(this.file.copy, sql))));
     this.#checking = integrity;
     return { ...beforeMark, ...copied, integrity };
   }
@@ -142,21 +151,27 @@ export class Database {
     return this.#whenFree((connection) => claim(connection, this.#owner, takesOver));
   }
 
-  /** Tells whether the app can read its database. */
-  opens(): Promise<boolean> {
-    return this.#whenFree((connection) => connection.rows('SELECT count(*) FROM main.sqlite_master')).then(
-      () => true,
-      (error) => unlessUnavailable(error) ?? false,
+  /** @throws `store-unavailable` or `store-damaged` unless the app can read its database */
+  async requireReadable(): Promise<void> {
+    await this.#whenFree((connection) =>
+      connection.rows(`SELECT count(*) FROM ${connection.schema}.sqlite_master`),
     );
+  }
+
+  /** Lists the files that the app's connection has open, or none if it cannot be used. */
+  async openedPaths(): Promise<readonly string[]> {
+    this.#openedPaths ??=
+      (await this.#borrow(filesOpenedBy).catch(unlessUnavailable))?.map(({ path }) => path) ?? [];
+    return this.#openedPaths;
   }
 
   /** Returns a string that changes with each write to the database. */
   stamp(): string {
-    return this.#stampWith(this.#files.find(`${this.#path}-wal`)?.bytes ?? 0);
+    return this.#stampWith(this.#files.find(`${this.file.path}-wal`)?.bytes ?? 0);
   }
 
   #stampWith(logBytes: number): string {
-    return `${this.#files.stat(this.#path).stamp} ${logBytes}`;
+    return `${this.#files.stat(this.file.path).stamp} ${logBytes}`;
   }
 
   /**
@@ -164,10 +179,10 @@ export class Database {
    * @returns the pages in use afterwards, as a fraction of those before
    */
   vacuum(): Promise<number> {
-    this.#files.remove(this.#layout.chunkList);
+    this.#files.remove(this.file.chunkList);
     return this.#whenFree(function* (connection) {
       const before = yield* readMarks(connection);
-      yield* connection.rows('VACUUM');
+      yield* connection.rows(`VACUUM ${connection.schema}`);
       return (yield* readMarks(connection)).usedBytes / before.usedBytes;
     });
   }
@@ -181,7 +196,11 @@ export class Database {
     return inAppCallback(
       'withConnection',
       (use) => this.#app.withConnection(use),
-      (query: Query) => runSteps(work(new Connection(query))),
+      (query: Query) => {
+        const connection = new Connection(query);
+        const target = { files: this.#files, path: this.file.path, mayAttach: this.#isAttached };
+        return runSteps(this.#isMain ? work(connection) : onFile(connection, target, work));
+      },
     );
   }
 
@@ -225,24 +244,23 @@ export class Database {
     const checked = inBackground(runSteps(checkWhole(slow)).catch(unlessUnavailable));
     try {
       await changes.copy();
+      // The reader's lock does not stop an app that replaces the file, or opens it with another copy of SQLite.
+      if (copied.stamp !== this.#stampWith(0))
+        fail('store-unavailable', `${this.file.path} has changed during a read transaction`);
+      // Do not keep the transaction during the check. It runs on the app's thread, so a checkpoint of the app that waits
+      // for it would wait in vain.
+      await runSteps(quick.rows('COMMIT'));
     } finally {
       await allEnded([checked]);
     }
-    // The reader's lock does not stop an app that replaces the file, or opens it with another copy of SQLite.
-    if (copied.stamp !== this.#stampWith(0))
-      fail('store-unavailable', `${this.#path} has changed during a read transaction`);
     return { ...copied, integrity: await checked };
   }
 
   *#requireOwnFile(connection: Connection): Steps<void> {
-    const [opened = ''] = yield* connection.column('PRAGMA database_list', 2);
-    if (opened === this.#path) return;
-    // Compare the files and not their paths, because links and mounts give one file several paths.
-    if (!this.#files.find(opened) || this.#files.stat(opened).stamp !== this.#files.stat(this.#path).stamp)
-      fail(
-        'configuration',
-        `the lent connection has opened ${JSON.stringify(opened)}, and not ${this.#path}`,
-      );
+    const opened = yield* filesOpenedBy(connection);
+    if (!isSameFile(this.#files, this.file.path, opened[0]?.path ?? ''))
+      refuseOtherFile(opened, this.file.path);
+    this.#openedPaths = opened.map(({ path }) => path);
   }
 
   *#checkAndMark(connection: Connection): Steps<Integrity & BeforeMark> {
@@ -251,10 +269,10 @@ export class Database {
   }
 
   *#mark(connection: Connection): Steps<BeforeMark> {
-    yield* this.#requireOwnFile(connection);
+    if (connection.schemaName === 'main') yield* this.#requireOwnFile(connection);
     const hasCipher = (yield* connection.rows('PRAGMA cipher_provider')).length > 0;
     const stampBeforeMark = this.stamp();
-    yield* connection.transaction(addMark(connection));
+    if (this.#isMain) yield* connection.transaction(addMark(connection));
     yield* nameOwner(connection, this.#owner);
     return { hasCipher, hasRows: yield* hasRows(connection), stampBeforeMark };
   }
@@ -277,23 +295,23 @@ export class Database {
     const before = await this.#whenFree((connection) =>
       this.#withEmptyLog(connection, writesSeenBy(connection)),
     );
-    await waitForNextTick(this.#files.stat(this.#path).changedMs);
-    await this.#files.removeLarge(this.#layout.copy);
+    await waitForNextTick(this.#files.stat(this.file.path).changedMs);
+    await this.#files.removeLarge(this.file.copy);
     this.#requireRoomForCopy();
-    await this.#files.write(this.#layout.copy, 0, this.#piecesWhile(before.stamp, read));
+    await this.#files.write(this.file.copy, 0, this.#piecesWhile(before.stamp, read));
     const { result: writes, ...copied } = before;
     const isUnchanged = writes === (await this.#whenFree(writesSeenBy)) && this.stamp() === copied.stamp;
-    if (isUnchanged && this.#files.stat(this.#layout.copy).bytes === this.#files.stat(this.#path).bytes)
+    if (isUnchanged && this.#files.stat(this.file.copy).bytes === this.#files.stat(this.file.path).bytes)
       return copied;
-    await this.#files.removeLarge(this.#layout.copy);
+    await this.#files.removeLarge(this.file.copy);
     return undefined;
   }
 
   async *#piecesWhile(stamp: string, read: ReadDatabase): AsyncGenerator<Uint8Array> {
-    const { bytes } = this.#files.stat(this.#path);
+    const { bytes } = this.#files.stat(this.file.path);
     for (let offset = 0; offset < bytes && this.stamp() === stamp; offset += PIECE_BYTES) {
       throwIfAborted(this.#signal);
-      yield read(this.#path, offset, new Uint8Array(PIECE_BYTES));
+      yield read(this.file.path, offset, new Uint8Array(PIECE_BYTES));
     }
   }
 
@@ -302,13 +320,13 @@ export class Database {
   }
 
   *#copyFile(): Steps<void> {
-    this.#files.remove(this.#layout.copy);
+    this.#files.remove(this.file.copy);
     this.#requireRoomForCopy();
-    yield this.#files.copy(this.#path, this.#layout.copy);
+    yield this.#files.copy(this.file.path, this.file.copy);
   }
 
   #requireRoomForCopy(): void {
-    requireRoomForCopy(this.#files, parentOf(this.#layout.copy), this.#files.stat(this.#path).bytes);
+    requireRoomForCopy(this.#files, parentOf(this.file.copy), this.#files.stat(this.file.path).bytes);
   }
 
   /**
@@ -317,7 +335,8 @@ export class Database {
    */
   *#withEmptyLog<T>(connection: Connection, work: Steps<T>): Steps<DatabaseCopy & { result: T }> {
     for (let tries = 0; tries < CHECKPOINTS_MAX; tries += 1) {
-      const isBlocked = (yield* connection.number('PRAGMA main.wal_checkpoint(TRUNCATE)')) === 1;
+      const isBlocked =
+        (yield* connection.number(`PRAGMA ${connection.schema}.wal_checkpoint(TRUNCATE)`)) === 1;
       if (isBlocked) break;
       const copied = yield* connection.transaction(this.#locked(connection, work));
       if (copied !== undefined) return copied;
@@ -327,7 +346,7 @@ export class Database {
 
   /** @returns undefined if the write-ahead log is not empty, and the work has not begun */
   *#locked<T>(connection: Connection, work: Steps<T>): Steps<(DatabaseCopy & { result: T }) | undefined> {
-    if (this.#files.find(`${this.#path}-wal`)?.bytes) return undefined;
+    if (this.#files.find(`${this.file.path}-wal`)?.bytes) return undefined;
     const stamp = this.stamp();
     const changes = yield* connection.number('SELECT total_changes()');
     const data = yield* readMarks(connection);

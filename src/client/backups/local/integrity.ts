@@ -1,6 +1,6 @@
 /** Checks the app's database, and separates file corruption from findings that only concern its developer. */
 import { hasCode } from '../state/problems.ts';
-import type { Connection, Steps } from './connection.ts';
+import { asLiteral, type Connection, type Steps } from './connection.ts';
 
 /** Asks for all findings, because thousands of harmless ones may come before one of damage. */
 const ALL_FINDINGS = 2 ** 31 - 1;
@@ -25,7 +25,9 @@ export interface Integrity {
 /** @returns undefined if the statement fails on damaged pages */
 function* findingsOf(connection: Connection, argument: string | number): Steps<string[] | undefined> {
   try {
-    return (yield* connection.column(`PRAGMA main.quick_check(${argument})`)).filter((row) => row !== 'ok');
+    return (yield* connection.column(`PRAGMA ${connection.schema}.quick_check(${argument})`)).filter(
+      (row) => row !== 'ok',
+    );
   } catch (error) {
     if (hasCode(error, 'store-damaged')) return undefined;
     throw error;
@@ -35,7 +37,8 @@ function* findingsOf(connection: Connection, argument: string | number): Steps<s
 /** Reads only the check's first row, which names the damaged pages. Reading further would fail on those pages. */
 function* damagedPagesOf(connection: Connection, table: string): Steps<string[]> {
   try {
-    return yield* connection.column(`SELECT * FROM pragma_quick_check(${table}, 'main') LIMIT 1`);
+    const schema = asLiteral(connection.schemaName);
+    return yield* connection.column(`SELECT * FROM pragma_quick_check(${table}, ${schema}) LIMIT 1`);
   } catch (error) {
     if (!hasCode(error, 'store-damaged', 'store-unavailable')) throw error;
     return [];
@@ -45,11 +48,11 @@ function* damagedPagesOf(connection: Connection, table: string): Steps<string[]>
 /** Checks each table that has pages of its own. That leaves out the virtual tables, which may be why the whole check fails. */
 function* findingsOfTables(connection: Connection): Steps<string[]> {
   const tables = yield* connection.column(
-    "SELECT name FROM main.sqlite_master WHERE type = 'table' AND rootpage > 0",
+    `SELECT name FROM ${connection.schema}.sqlite_master WHERE type = 'table' AND rootpage > 0`,
   );
   let findings: string[] = [];
   for (const table of ['sqlite_master', ...tables]) {
-    const quoted = `'${table.replace(/'/g, "''")}'`;
+    const quoted = asLiteral(table);
     const found = yield* findingsOf(connection, quoted);
     findings = findings.concat(
       found ?? [`the table ${table} is malformed`, ...(yield* damagedPagesOf(connection, quoted))],

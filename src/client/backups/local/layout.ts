@@ -2,7 +2,8 @@
 import { fail } from '#protocol/base';
 import type { FileSystem } from '../../history/files/file-system.ts';
 import { parentOf, unlessFailing } from '../../history/files/restore-files.ts';
-import type { SnapshotInfo } from '../../history/types.ts';
+import { baseNameOf } from '../../history/format/manifest.ts';
+import type { Snapshot } from '../../history/snapshot.ts';
 import type { BackupsOptions } from '../options.ts';
 
 /**
@@ -16,11 +17,23 @@ export const MARKS_FILE = '.holdfast-marks';
 
 export const SIDECAR_SUFFIXES = ['-wal', '-journal', '-shm'];
 
-/** The file that holds the lineage markers: the database, or `MARKS_FILE`. A restore downloads it first. */
-export interface MainFile {
+/** One of the app's databases, or `MARKS_FILE`. A restore downloads these first. */
+export interface DatabaseFile {
   /** The file's name in a snapshot. */
   readonly name: string;
   readonly path: string;
+  /** True if it is outside the app's folder, and so may survive the folder's deletion. */
+  readonly isOutside: boolean;
+  /** Its volume, if it is in the app's folder. */
+  readonly volume: string;
+  /** The SDK's folder beside it. A rename cannot cross file systems, and a copy must not land on a memory card. */
+  readonly ownFolder: string;
+  /** The folder for temporary files, in `ownFolder`. */
+  readonly temporary: string;
+  /** The path of its copy during a backup. */
+  readonly copy: string;
+  /** The path of the file that lists the chunks of its last backup. */
+  readonly chunkList: string;
 }
 
 /** Turns a pattern of the option `exclude` into a test of a file's name, which also matches all below a folder. */
@@ -32,76 +45,73 @@ function regExpOf(pattern: string): RegExp {
   return new RegExp(`${pattern.startsWith('*') ? '(^|/)' : '^'}${literals.join('[^/]*')}($|/)`);
 }
 
-const baseNameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
-
 /** Returns the path of the database that a log or a shared memory file belongs to. Any other path stays as it is. */
 export function databaseOf(path: string): string {
   const suffix = SIDECAR_SUFFIXES.find((known) => path.endsWith(known)) ?? '';
   return path.slice(0, path.length - suffix.length);
 }
 
-/** The part of `BackupsPlatform` that decides where files go. */
-interface LayoutPlatform {
-  readonly files: () => FileSystem;
-  readonly isConfined?: boolean | undefined;
+/** Compares the files and not only their paths, because links and mounts give one file several paths. */
+export function isSameFile(files: FileSystem, path: string, other: string): boolean {
+  if (path === other) return true;
+  const stampOf = (file: string): string | undefined => unlessFailing(() => files.stat(file).stamp);
+  // Look at one file twice, because the app may write to it in between.
+  const [before, found, after] = [path, other, path].map(stampOf);
+  return Boolean(found) && (found === before || found === after);
 }
 
 export class Layout {
   readonly folder: string;
-  readonly main: MainFile;
-  /** True if the database is outside the app's folder, and so may survive the folder's deletion. */
-  readonly isMainOutside: boolean;
+  /** The file that holds the marks (lineage markers): the first database, or `MARKS_FILE`. */
+  readonly main: DatabaseFile;
+  /** The main file, and then the app's other databases. */
+  readonly databases: readonly DatabaseFile[];
   /** The folder that has the SDK's record. */
   readonly own: string;
-  /**
-   * The folder for temporary files. It is beside the main file, because a rename cannot cross file systems,
-   * and a copy must not land on a memory card.
-   */
-  readonly temporary: string;
-  /** The path of the database's copy during a backup. */
-  readonly copy: string;
-  /** The path of the file that lists the chunks of the database's last backup. */
-  readonly chunkList: string;
   /**
    * The names of the folders that may each be on a separate disk: `''` for the app's folder, and then the links in
    * `followLinks`. A file is never renamed from one volume into another.
    */
   readonly volumes: readonly string[];
-  /** The volume of the main file, if the main file is in the app's folder. */
-  readonly mainVolume: string;
-  /** The SDK's folder beside the main file. */
-  readonly #besideMain: string;
   readonly #excluded: readonly RegExp[];
   readonly #files: () => FileSystem;
-  /** The paths under which the main file was found. A link gives it several. */
-  readonly #mainPaths: Set<string>;
+  /** The paths under which the databases were found. A link gives one several. */
+  readonly #databaseByPath: Map<string, DatabaseFile>;
 
   /** Takes absolute paths with `/` between their parts. */
   constructor(
     folder: string,
-    database: string | undefined,
+    [main = `${folder}/${MARKS_FILE}`, ...others]: readonly string[],
     { exclude = [], followLinks = [] }: Pick<BackupsOptions, 'exclude' | 'followLinks'>,
-    { files, isConfined }: LayoutPlatform,
+    files: () => FileSystem,
   ) {
-    const path = database ?? `${folder}/${MARKS_FILE}`;
-    const root = path.startsWith(`${folder}/`) ? folder : parentOf(path);
     this.folder = folder;
-    this.main = { name: path.slice(root.length + 1), path };
-    this.isMainOutside = root !== folder;
     this.own = `${folder}/${OWN_FOLDER}`;
     this.volumes = ['', ...new Set(followLinks.map((name) => name.replace(/\/$/, '')))].sort();
-    this.mainVolume = root === folder ? this.volumeOf(this.main.name) : '';
-    this.#besideMain = root === folder ? this.inVolume(this.mainVolume, OWN_FOLDER) : `${root}/${OWN_FOLDER}`;
-    this.temporary = `${this.#besideMain}/temporary`;
-    this.copy = isConfined ? `${this.own}/copy` : `${this.temporary}/copy`;
-    this.chunkList = `${this.own}/chunks`;
+    this.main = this.#describe(main, '');
+    this.databases = [this.main, ...others.map((path) => this.#describe(path, `-${baseNameOf(path)}`))];
     this.#excluded = exclude.map(regExpOf);
     this.#files = files;
-    this.#mainPaths = new Set([path]);
+    this.#databaseByPath = new Map(this.databases.map((file) => [file.path, file]));
   }
 
-  stagingFor(snapshot: string): string {
-    return `${this.temporary}/${snapshot}`;
+  /** @param suffix tells the SDK's files for this database from those for the others */
+  #describe(path: string, suffix: string): DatabaseFile {
+    const isOutside = !path.startsWith(`${this.folder}/`);
+    const name = isOutside ? baseNameOf(path) : path.slice(this.folder.length + 1);
+    const volume = isOutside ? '' : this.volumeOf(name);
+    const ownFolder = isOutside ? `${parentOf(path)}/${OWN_FOLDER}` : this.inVolume(volume, OWN_FOLDER);
+    const temporary = `${ownFolder}/temporary`;
+    return {
+      name,
+      path,
+      isOutside,
+      volume,
+      ownFolder,
+      temporary,
+      copy: `${temporary}/copy${suffix}`,
+      chunkList: `${this.own}/chunks${suffix}`,
+    };
   }
 
   volumeOf(name: string): string {
@@ -113,9 +123,10 @@ export class Layout {
     return this.pathOf(volume === '' ? entry : `${volume}/${entry}`);
   }
 
-  /** Returns the folder for the main file that one restore replaces, and for its logs. */
-  mainAsideFor(id: string): string {
-    return `${this.#besideMain}/replaced-${id}-database`;
+  /** Returns the path to which one restore moves a database. Its logs go beside it. */
+  asidePathOf(file: DatabaseFile, id: string): string {
+    const replaced = `${file.ownFolder}/replaced-${id}`;
+    return file === this.main ? `${replaced}-database/main` : `${replaced}-files/${file.name}`;
   }
 
   /** Returns the folder for the other files of a volume that one restore replaces. */
@@ -123,38 +134,61 @@ export class Layout {
     return this.inVolume(volume, `${OWN_FOLDER}/replaced-${id}-files`);
   }
 
-  /** Returns the main file's name in a snapshot. A device with a link in its paths gives it no folder, and others do. */
-  mainNameIn({ databaseName = '' }: SnapshotInfo): string {
-    return baseNameOf(databaseName) === baseNameOf(this.main.name) ? databaseName : this.main.name;
+  /** Lists the folders in which one restore may have put anything but the main file, under its name in a snapshot. */
+  asideFoldersFor(id: string): string[] {
+    const outside = this.databases.slice(1).filter(({ isOutside }) => isOutside);
+    return [
+      ...this.volumes.map((volume) => this.filesAsideFor(id, volume)),
+      ...outside.map((file) => parentOf(this.asidePathOf(file, id))),
+    ];
   }
 
-  /** Tells whether backups leave this file out: by the app's wish, or because the main file has its content. */
+  /** Returns a database's name in a snapshot. A device with a link in its paths gives it no folder, and others do. */
+  nameIn({ info, items }: Pick<Snapshot, 'info' | 'items'>, file: DatabaseFile): string {
+    const { databaseName = '', otherDatabaseNames = [] } = info;
+    const hasFileName = (name: string): boolean => baseNameOf(name) === baseNameOf(file.name);
+    const recorded = [databaseName, ...otherDatabaseNames].find(hasFileName);
+    if (recorded !== undefined || file === this.main || !file.isOutside) return recorded ?? file.name;
+    // The app did not list it then, so it was stored as a plain file.
+    const plain = items.find(({ name }) => hasFileName(name) && this.#databaseAt(this.pathOf(name)) === file);
+    return plain?.name ?? file.name;
+  }
+
+  /** Tells whether backups leave this file out: by the app's wish, or because a database's copy has its content. */
   isExcluded(name: string): boolean {
-    if (name === this.main.name) return false;
-    if (databaseOf(name) === this.main.name) return true;
-    return this.isPartOfMain(this.pathOf(name)) || this.matchesExclude(name);
+    if (this.#isNameOfDatabase(name)) return false;
+    if (this.#isNameOfDatabase(databaseOf(name))) return true;
+    return this.databaseWith(this.pathOf(name)) !== undefined || this.matchesExclude(name);
   }
 
   /** Tells whether the app's option `exclude` leaves this file out. */
   matchesExclude(name: string): boolean {
-    return name !== this.main.name && this.#excluded.some((pattern) => pattern.test(name));
+    return !this.#isNameOfDatabase(name) && this.#excluded.some((pattern) => pattern.test(name));
   }
 
-  /** Tells whether a path leads to the main file, or to one of SQLite's files beside it. */
-  isPartOfMain(path: string): boolean {
-    return this.#isMain(path) || this.#isMain(databaseOf(path));
+  #isNameOfDatabase(name: string): boolean {
+    return this.databases.some((file) => file.name === name);
   }
 
-  /** Compares the files and not only their paths, because Expo cannot resolve links. */
-  #isMain(path: string): boolean {
-    if (this.#mainPaths.has(path)) return true;
-    if (!this.isMainOutside || baseNameOf(path) !== baseNameOf(this.main.path)) return false;
-    const stampOf = (file: string): string | undefined => unlessFailing(() => this.#files().stat(file).stamp);
-    // Look at the main file twice, because the app may write to it in between.
-    const [before, found, after] = [this.main.path, path, this.main.path].map(stampOf);
-    if (!found || (found !== before && found !== after)) return false;
-    this.#mainPaths.add(path);
-    return true;
+  /** Returns the database to which a path leads, or to whose log or shared memory. */
+  databaseWith(path: string): DatabaseFile | undefined {
+    return this.#databaseAt(path) ?? this.#databaseAt(databaseOf(path));
+  }
+
+  #databaseAt(path: string): DatabaseFile | undefined {
+    const known = this.#databaseByPath.get(path);
+    if (known !== undefined) return known;
+    const found = this.databases.find(
+      (file) =>
+        file.isOutside && path.endsWith(`/${file.name}`) && isSameFile(this.#files(), file.path, path),
+    );
+    if (found !== undefined) this.#databaseByPath.set(path, found);
+    return found;
+  }
+
+  /** Tells whether an item of a snapshot is one of the databases. */
+  isDatabase(name: string): boolean {
+    return this.#isNameOfDatabase(name) || this.#databaseAt(this.pathOf(name)) !== undefined;
   }
 
   pathOf(name: string): string {
@@ -166,7 +200,8 @@ export class Layout {
    * @throws `configuration` for a path outside the folder
    */
   nameOf(path: string): string {
-    if (this.#isMain(path)) return this.main.name;
+    const database = this.#databaseAt(path);
+    if (database !== undefined) return database.name;
     if (!path.startsWith(`${this.folder}/`))
       fail('configuration', `${path} is not in the folder ${this.folder}`);
     return path.slice(this.folder.length + 1);
@@ -175,6 +210,6 @@ export class Layout {
   /** Tells whether the file at this path is backed up and restored as it is. */
   isPlainFile(path: string): boolean {
     const name = path.slice(this.folder.length + 1);
-    return !this.isPartOfMain(path) && !`/${name}/`.includes(`/${OWN_FOLDER}/`) && !this.isExcluded(name);
+    return !this.databaseWith(path) && !`/${name}/`.includes(`/${OWN_FOLDER}/`) && !this.isExcluded(name);
   }
 }

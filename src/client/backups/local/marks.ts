@@ -1,7 +1,7 @@
 /** Reads and adds the SDK's rows in the app's database: the lineage markers, and the owner. */
 import { MARK_LENGTH } from '../../history/format/record.ts';
 import { hasCode, unlessUnavailable } from '../state/problems.ts';
-import type { Connection, Steps } from './connection.ts';
+import { asIdentifier, type Connection, type Steps } from './connection.ts';
 
 const OWN_TABLE = 'holdfast_marks';
 /**
@@ -22,22 +22,26 @@ const isMark = (text: string): boolean => text.length >= MARK_LENGTH.min && text
 
 /** Reads the marks in a table. It returns none if the app has a table of its own with this name. */
 function* marksIn(connection: Connection, table: string): Steps<string[]> {
-  if (String(yield* connection.column(`PRAGMA main.table_info(${table})`, 1)) !== 'id,mark') return [];
-  const marks = yield* connection.column(`SELECT mark FROM main.${table} ORDER BY id`);
+  if (String(yield* connection.column(`PRAGMA ${connection.schema}.table_info(${table})`, 1)) !== 'id,mark')
+    return [];
+  const marks = yield* connection.column(`SELECT mark FROM ${connection.schema}.${table} ORDER BY id`);
   return marks.every(isMark) ? marks : [];
 }
 
 export function* addMark(connection: Connection): Steps<void> {
   const table = (yield* marksIn(connection, OLD_TABLE)).length > 0 ? OLD_TABLE : OWN_TABLE;
   yield* connection.rows(
-    `CREATE TABLE IF NOT EXISTS main.${table} (id INTEGER PRIMARY KEY, mark TEXT NOT NULL)`,
+    `CREATE TABLE IF NOT EXISTS ${connection.schema}.${table} (id INTEGER PRIMARY KEY, mark TEXT NOT NULL)`,
   );
-  yield* connection.rows(`INSERT INTO main.${table} (mark) VALUES (hex(randomblob(12)))`);
+  yield* connection.rows(`INSERT INTO ${connection.schema}.${table} (mark) VALUES (hex(randomblob(12)))`);
 }
 
 function* ownerIn(connection: Connection): Steps<string | undefined> {
-  const hasTable = (yield* connection.rows(`PRAGMA main.table_info(${OWNER_TABLE})`)).length > 0;
-  return hasTable ? (yield* connection.column(`SELECT owner FROM main.${OWNER_TABLE}`))[0] : undefined;
+  const hasTable =
+    (yield* connection.rows(`PRAGMA ${connection.schema}.table_info(${OWNER_TABLE})`)).length > 0;
+  return hasTable
+    ? (yield* connection.column(`SELECT owner FROM ${connection.schema}.${OWNER_TABLE}`))[0]
+    : undefined;
 }
 
 /**
@@ -65,22 +69,30 @@ export function* nameOwner(connection: Connection, owner: string): Steps<void> {
 
 function* writeOwner(connection: Connection, owner: string): Steps<void> {
   yield* connection.rows(
-    `CREATE TABLE IF NOT EXISTS main.${OWNER_TABLE} (id INTEGER PRIMARY KEY, owner TEXT NOT NULL)`,
+    `CREATE TABLE IF NOT EXISTS ${connection.schema}.${OWNER_TABLE} (id INTEGER PRIMARY KEY, owner TEXT NOT NULL)`,
   );
-  yield* connection.rows(`INSERT OR REPLACE INTO main.${OWNER_TABLE} VALUES (1, '${owner}')`);
+  yield* connection.rows(`INSERT OR REPLACE INTO ${connection.schema}.${OWNER_TABLE} VALUES (1, '${owner}')`);
 }
 
-/** Lists the tables with pages, without those in which SQLite, its indexes, Android or the SDK keep their own state. */
-const APP_TABLES = `SELECT name FROM main.sqlite_master AS own WHERE type = 'table' AND rootpage > 0
-  AND name NOT GLOB 'sqlite_*' AND name NOT IN ('${OWN_TABLE}', '${OWNER_TABLE}', 'android_metadata', 'room_master_table')
-  AND NOT EXISTS (SELECT 1 FROM main.sqlite_master WHERE type = 'table' AND rootpage = 0
+/**
+ * Lists the tables with pages, without those in which SQLite, its indexes, Android, a tool for migrations or the SDK keep
+ * their own state.
+ */
+const listAppTables = ({ schema }: Connection): string =>
+  `SELECT name FROM ${schema}.sqlite_master AS own WHERE type = 'table' AND rootpage > 0
+  AND name NOT GLOB 'sqlite_*' AND name NOT LIKE '%migration%'
+  AND name NOT IN ('${OWN_TABLE}', '${OWNER_TABLE}', 'android_metadata', 'room_master_table')
+  AND NOT EXISTS (SELECT 1 FROM ${schema}.sqlite_master WHERE type = 'table' AND rootpage = 0
     AND own.name IN (name || '_config', name || '_data', name || '_node'))`;
 
 /** Call it outside a transaction, which a damaged table would end. */
 export function* hasRows(connection: Connection): Steps<boolean> {
   try {
-    for (const table of yield* connection.column(APP_TABLES))
-      if ((yield* connection.rows(`SELECT 1 FROM main."${table.replace(/"/g, '""')}" LIMIT 1`)).length > 0)
+    for (const table of yield* connection.column(listAppTables(connection)))
+      if (
+        (yield* connection.rows(`SELECT 1 FROM ${connection.schema}.${asIdentifier(table)} LIMIT 1`)).length >
+        0
+      )
         return true;
     return false;
   } catch (error) {
@@ -91,8 +103,8 @@ export function* hasRows(connection: Connection): Steps<boolean> {
 
 export function* readMarks(connection: Connection): Steps<DatabaseMarks> {
   const marks = [...(yield* marksIn(connection, OWN_TABLE)), ...(yield* marksIn(connection, OLD_TABLE))];
-  const pages = yield* connection.number('PRAGMA main.page_count');
-  const freePages = yield* connection.number('PRAGMA main.freelist_count');
-  const pageBytes = yield* connection.number('PRAGMA main.page_size');
+  const pages = yield* connection.number(`PRAGMA ${connection.schema}.page_count`);
+  const freePages = yield* connection.number(`PRAGMA ${connection.schema}.freelist_count`);
+  const pageBytes = yield* connection.number(`PRAGMA ${connection.schema}.page_size`);
   return { marks: [...new Set(marks)], usedBytes: (pages - freePages) * pageBytes };
 }

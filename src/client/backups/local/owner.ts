@@ -9,7 +9,8 @@ import { secretOf } from '../../vault/account.ts';
 import type { BackupsContext } from '../context.ts';
 import { refuseForeign } from '../state/problems.ts';
 import { asOwnedBy, clearedFor, isForeign } from '../state/record.ts';
-import { hasAnything, hasData } from './app-data.ts';
+import { hasAnything, presentDatabases } from './app-data.ts';
+import type { Database } from './database.ts';
 
 /**
  * Finds the owner of a folder whose record names none. Release 0.8 wrote no owner, but the key of its last backup
@@ -38,32 +39,30 @@ export async function claimFolder(context: BackupsContext): Promise<void> {
   await claimFolder(context);
 }
 
+const databasesOutside = async (context: BackupsContext): Promise<Database[]> =>
+  (await presentDatabases(context)).filter(({ file }) => file.isOutside);
+
 /**
  * Makes sure that the folder and the database are this account's. Call it before anything of them is uploaded.
  * @param isAdopted whether the person has said that the database is theirs, whichever owner it names
  * @throws the result `refused` if either is another's; as `Database.markAndCopy` if the database cannot be read
  */
 export async function claimData(context: BackupsContext, isAdopted = false): Promise<void> {
-  const { layout, database, owner } = context;
+  const { owner } = context;
   // Check the folder again, because the key that shows the owner of a folder of release 0.8 may have just arrived.
   await claimFolder(context);
   if (isForeign(context.record, owner)) refuseForeign();
   let hasForeignDatabase: true | undefined;
   try {
-    const hasOutside = database && layout.isMainOutside && (await hasData(context));
-    if (hasOutside && !(await database.claim(isAdopted))) hasForeignDatabase = true;
+    for (const database of await databasesOutside(context))
+      if (!(await database.claim(isAdopted))) hasForeignDatabase = true;
   } finally {
     await context.update(() => ({ hasForeignDatabase }), true);
   }
   if (hasForeignDatabase) refuseForeign();
 }
 
-/** Names this account in a database that it has just restored. An older snapshot names no owner, or a former `userId`. */
+/** Names this account in the databases that it has just restored. An older snapshot names no owner, or a former `userId`. */
 export async function claimRestored(context: BackupsContext): Promise<void> {
-  const { layout, database } = context;
-  if (database === undefined || !layout.isMainOutside || !(await hasData(context))) return;
-  const isUnchanged = database.stamp() === context.record.databaseStamp;
-  await database.claim(true);
-  // This write is no change of the person's data.
-  if (isUnchanged) await context.update(() => ({ databaseStamp: database.stamp() }));
+  for (const database of await databasesOutside(context)) await database.claim(true);
 }

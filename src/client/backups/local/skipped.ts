@@ -7,6 +7,8 @@ import { KEEPS_CHANGING, NO_ROOM } from '../../history/writer/items.ts';
 import { BEYOND_LIMITS } from '../../history/writer/limits.ts';
 import type { BackupsContext } from '../context.ts';
 import { sizeOfFile } from './app-data.ts';
+import { databaseOf } from './layout.ts';
+import { OPEN_DATABASE } from './open-databases.ts';
 
 export interface SkippedFiles {
   /** The files for which there was no room. */
@@ -17,6 +19,8 @@ export interface SkippedFiles {
   readonly changing: readonly string[];
   /** True if some files in `unreadable` were skipped only because they exceed a snapshot's limits. */
   readonly isTooLarge: boolean;
+  /** The files in `unreadable` that are open databases. */
+  readonly openDatabases: readonly string[];
 }
 
 export const namesOfSkipped = ({ leftOut, unreadable, changing }: SkippedFiles): string[] => [
@@ -47,12 +51,14 @@ export function sortSkipped(
     skipped.some((item) => item.name.startsWith(`${name}/`));
   const files = skipped
     .filter(({ name }) => ![name, ...foldersOf(name)].some((path) => unopened.has(path)))
+    .filter(({ name, why }) => why !== OPEN_DATABASE || databaseOf(name) === name)
     .filter(exists);
   const namesWhere = (test: (why: string) => boolean): string[] =>
     files.filter(({ why }) => test(why)).map(({ name }) => name);
   return {
     leftOut: namesWhere((why) => why === NO_ROOM),
     isTooLarge: files.some(({ why }) => why === BEYOND_LIMITS),
+    openDatabases: namesWhere((why) => why === OPEN_DATABASE),
     changing: namesWhere((why) => why.endsWith(KEEPS_CHANGING)),
     unreadable: [
       ...[...unopened].map((name) => (isFolder(name) ? `${name}/` : name)),

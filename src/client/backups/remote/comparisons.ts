@@ -10,8 +10,14 @@ import type { Snapshot } from '../../history/snapshot.ts';
 import type { ReportedLoss } from '../../history/writer/policy.ts';
 import type { CallOptions } from '../../vault/results.ts';
 import type { BackupsContext } from '../context.ts';
-import { sizeOfFile, sizesOfFiles, stampsOfFiles } from '../local/app-data.ts';
-import { SQLITE_HEADER } from '../local/database-key.ts';
+import {
+  otherDatabasesIn,
+  type PreparedData,
+  sizeOfFile,
+  sizesOfFiles,
+  stampsOfFiles,
+} from '../local/app-data.ts';
+import { SQLITE_HEADER } from '../local/sqlite-files.ts';
 import { hasCode } from '../state/problems.ts';
 import { awaitedNames } from '../state/record.ts';
 import type { RemoteHistory } from './remote-history.ts';
@@ -74,26 +80,26 @@ async function renamedOnDevice(
 
 /**
  * Compares the device's data with its snapshot from before a reset, which a backup under the new key cannot read.
- * @param usedBytes the size of the database's pages in use
  * @returns undefined if nothing is lost, or that snapshot is gone
  */
 export async function lossSinceReset(
   context: BackupsContext,
   id: string,
-  usedBytes: number,
+  data: PreparedData,
 ): Promise<ReportedLoss | undefined> {
   const { layout, control } = context;
   const source = await findSource(context, id);
   const snapshot = source && (await openSource(context, source));
   if (source === undefined || snapshot === undefined) return undefined;
-  const { name: mainName, path } = layout.main;
+  const { name: mainName } = layout.main;
   const database =
     context.database &&
     (lineageOf(source.entry)?.database ??
       (await databaseIn(source.remote, id, mainName, control).catch(unlessDamaged)));
   const before = new Map(snapshot.items.map((item) => [item.name, item]));
   const now = new Map(sizesOfFiles(context, [...before.keys()]).map((item) => [item.name, item]));
-  now.set(mainName, { name: mainName, bytes: context.files.stat(path).bytes });
+  for (const { name, path } of data.copies.map((copy) => copy.database))
+    now.set(name, { name, bytes: context.files.stat(path).bytes });
   const awaited = new Set(awaitedNames(context.record));
   const isExplained = (name: string): boolean =>
     awaited.has(name) || context.isDeleted(name) || layout.isExcluded(name);
@@ -102,8 +108,12 @@ export async function lossSinceReset(
   );
   const renamed = new Set(await renamedOnDevice(context, snapshot, missing));
   const { files, needsRollback } = measureLoss(
-    { items: before, database },
-    { items: now, database: { name: mainName, bytes: usedBytes } },
+    { items: before, database, otherDatabases: lineageOf(source.entry)?.otherDatabases },
+    {
+      items: now,
+      database: { name: mainName, bytes: data.usedBytes },
+      otherDatabases: otherDatabasesIn(data),
+    },
     (name) => isExplained(name) || renamed.has(name),
   );
   if (files.length === 0 && !needsRollback) return undefined;

@@ -7,6 +7,7 @@ import { requireConfirmedKey } from '../../history/key-check.ts';
 import { pinName } from '../../history/prune/pins.ts';
 import { deleteSnapshots, readForDeletion } from '../../history/prune/prune.ts';
 import { Session } from '../../history/session.ts';
+import type { HistoryStorage, StoredObject } from '../../history/storage/storage.ts';
 import type { BackedUp, BackupOptions, HistoryOptions, Item, Pruned } from '../../history/types.ts';
 import { backUp } from '../../history/writer/backup.ts';
 import type { BackupPolicy } from '../../history/writer/policy.ts';
@@ -34,11 +35,17 @@ export class RemoteHistory {
   readonly keyId: string;
   readonly #setups: Setups;
   readonly #control: CallOptions;
+  readonly #listings = new Map<string, readonly StoredObject[]>();
 
   constructor(options: HistoryOptions, account: BackupAccount | undefined, control: CallOptions) {
     this.key = String(options.key);
     const vault = account && vaultOf(account, this.key);
-    this.#setups = setupsOf({ ...options, vault, isKeyChecked: true });
+    const list: HistoryStorage['list'] = async (prefix, call) => {
+      const objects = await options.storage.list(prefix, call);
+      this.#listings.set(prefix, objects);
+      return objects;
+    };
+    this.#setups = setupsOf({ ...options, storage: { ...options.storage, list }, vault, isKeyChecked: true });
     this.#control = control;
     this.history = historyOver(this.#setups);
     this.keyId = this.#setups.writing.keys.current.keyId;
@@ -50,6 +57,11 @@ export class RemoteHistory {
     options: BackupOptions & { readonly policy: BackupPolicy },
   ): Promise<BackedUp> {
     return backUp(new Session(this.#setups.writing, options), items, options);
+  }
+
+  /** Returns what the storage has last answered to a listing of this prefix. */
+  lastListing(prefix: string): readonly StoredObject[] {
+    return this.#listings.get(prefix) ?? [];
   }
 
   session(): Promise<Session> {

@@ -241,7 +241,7 @@ function unrestoredFiles({ record, isBusy }: AlertInput): readonly AlertConditio
     const names = awaitedNames({ awaited: groups, deleted: record.deleted });
     if (names.length === 0) return [];
     const details = { kind: 'unrestored-files', names, hasEnded } as const;
-    const isBlocked = groups.some(({ files }) => files.some((file) => file.isBlocked));
+    const isBlocked = groups.some(({ files }) => files.some((file) => file.isBlocked && !file.isInUse));
     const isHopeless = groups.every(({ files }) => files.every((file) => file.isRefused));
     const answers = [
       !isHopeless && 'retry',

@@ -40,27 +40,29 @@ export const describeBackupAt = (timeMs: number | undefined): string =>
 export const formatBytes = (bytes: number): string =>
   bytes < 1e9 ? `${Math.ceil(bytes / 1e6)} MB` : `${(bytes / 1e9).toFixed(1)} GB`;
 
+/** Formats the size of a backup finely enough to tell two small ones apart. */
+const formatSize = (bytes: number): string =>
+  bytes < 1e6 ? `${Math.ceil(bytes / 1e3)} kB` : formatBytes(bytes);
+
 type DescribedBackup = Partial<
   Record<keyof Pick<SnapshotInfo, 'timeMs' | 'changedAtMs'>, number | undefined>
 > & {
   readonly device?: string | undefined;
 };
 
-/**
- * Returns a device's name without control characters. Anybody with a key may have chosen the name, to inject a fake
- * line into a question.
- */
-export function deviceNameOf({ device = '' }: DescribedBackup): string {
-  if (/^[0-9a-f]{16}$/.test(device)) return `device ${device.slice(0, 6)}`;
+/** Replaces control characters. Anybody with a key may have chosen the text, to inject a fake line into a question. */
+function withoutControls(text: string): string {
   const isControl = (code: number): boolean =>
     code < 0x20 ||
     (code >= 0x7f && code < 0xa0) ||
     (code >= 0x2028 && code <= 0x202e) ||
     (code >= 0x2066 && code <= 0x2069);
-  return (
-    [...device].map((letter) => (isControl(letter.charCodeAt(0)) ? ' ' : letter)).join('') ||
-    'an unnamed device'
-  );
+  return [...text].map((letter) => (isControl(letter.charCodeAt(0)) ? ' ' : letter)).join('');
+}
+
+export function deviceNameOf({ device = '' }: DescribedBackup): string {
+  if (/^[0-9a-f]{16}$/.test(device)) return `device ${device.slice(0, 6)}`;
+  return withoutControls(device) || 'an unnamed device';
 }
 
 /** Names a backup by its device and date, such as `the backup of Pixel 7 from 3 March at 09:00`. */
@@ -79,6 +81,13 @@ export const describeSkipped = (backup: SnapshotInfo | undefined): string =>
     ? ` That backup has skipped ${counted(backup.skippedFiles, 'file or folder', 'files or folders')}.`
     : '';
 
+/** @param isWritten whether the app may have written to the restored databases */
+export function describeUnopenable(backup: SnapshotInfo | undefined, isWritten: boolean): string {
+  const version = backup?.appVersion ? `version ${withoutControls(backup.appVersion)}` : 'another version';
+  const kept = isWritten ? ' Anything that was saved in between stays in your backups for 30 days.' : '';
+  return `This app cannot open ${describeBackup(backup)}, which may be because ${version} of the app made it. Update the app, and try again. This device has its own data back.${kept}`;
+}
+
 /** Lists backups by name, date and size, one on each line. */
 export const describeBackups = (backups: readonly SnapshotInfo[]): string =>
   backups.map((backup) => `\n- ${lineAbout(backup)}`).join('');
@@ -86,7 +95,7 @@ export const describeBackups = (backups: readonly SnapshotInfo[]): string =>
 function lineAbout(backup: SnapshotInfo): string {
   const { changedAtMs, bytes = 0 } = backup;
   if (changedAtMs === undefined) return 'A backup that cannot be read';
-  const parts = [deviceNameOf(backup), `changed ${formatTime(changedAtMs)}`, formatBytes(bytes)];
+  const parts = [deviceNameOf(backup), `changed ${formatTime(changedAtMs)}`, formatSize(bytes)];
   if (backup.isThisDevice) parts.push('this device');
   if (backup.isEmpty) parts.push('empty');
   if (backup.earlierKey) parts.push('earlier key');
@@ -163,7 +172,9 @@ function describeUnrestoredFiles(
   const refused = awaited.flatMap(({ files }) => files.filter(({ isRefused }) => isRefused));
   const why =
     refused.length > 0 ? ` This device cannot hold the name or size of ${refused.length} of them.` : '';
-  return `${describeFiles(names)} could not be restored.${why} What is left of them stays in your backups until you go on without them.`;
+  const inUse = awaited.flatMap(({ files }) => files.filter(({ isInUse }) => isInUse));
+  const open = inUse.length > 0 ? ` The app has ${inUse.length} of them open, so it needs an update.` : '';
+  return `${describeFiles(names)} could not be restored.${why}${open} What is left of them stays in your backups until you go on without them.`;
 }
 
 function describeFullStorage({ names, neededBytes, holders }: Details<'storage-full'>): string {
@@ -173,7 +184,9 @@ function describeFullStorage({ names, neededBytes, holders }: Details<'storage-f
 
 function describeUnreadableFiles({ names }: Details<'unreadable-files'>, { problem }: BackupRecord): string {
   const message = `${describeFiles(names)} on this device cannot be backed up.`;
-  return problem?.code === 'too-large' ? `${message} ${problem.message}` : message;
+  return problem?.code === 'too-large' || problem?.code === 'configuration'
+    ? `${message} ${problem.message}`
+    : message;
 }
 
 function describeCorruption(

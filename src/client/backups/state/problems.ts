@@ -53,6 +53,13 @@ export function backupProblemOf(error: unknown): AccountProblem {
   return { ...problem, message: MESSAGES[problem.code] ?? problem.message };
 }
 
+/** Tells the developer what to pass, because these databases are open and not listed. */
+export const unlistedProblemOf = (names: readonly string[]): AccountProblem => ({
+  code: 'configuration',
+  message: 'The app keeps some data in a database that it cannot back up or restore. Update the app.',
+  detail: `pass openBackups a list as "database" that also has ${names.map((name) => JSON.stringify(name)).join(', ')}, or use "exclude"`,
+});
+
 /** Ends an action with the result `refused`. */
 export function refuse(reason: string, message: string): never {
   throw new EarlyResult({ kind: 'refused', reason, message });
@@ -74,14 +81,27 @@ export interface Permission extends Pick<ConfirmOptions, 'accept'> {
   readonly requirePerson: RequirePerson;
 }
 
+/** The backups that a question is about. */
+type Subject = Pick<ActionResult & { kind: 'confirm' }, 'proposal' | 'choices'>;
+
 /** Ends an action with the result `confirm`, unless the person has accepted this loss. */
-export function requireConsent(loss: DataLoss, message: string, accepted: readonly Loss[] = []): void {
-  if (!accepted.includes(loss)) ask(loss, message, accepted);
+export function requireConsent(
+  loss: DataLoss,
+  message: string,
+  accepted: readonly Loss[] = [],
+  subject: Subject = {},
+): void {
+  if (!accepted.includes(loss)) ask(loss, message, accepted, subject);
 }
 
 /** Ends an action with the result `confirm`. */
-export function ask(loss: DataLoss, message: string, accepted: readonly Loss[] = []): never {
-  throw new EarlyResult({ kind: 'confirm', losses: [...new Set([...accepted, loss])], message });
+export function ask(
+  loss: DataLoss,
+  message: string,
+  accepted: readonly Loss[] = [],
+  subject: Subject = {},
+): never {
+  throw new EarlyResult({ kind: 'confirm', losses: [...new Set([...accepted, loss])], message, ...subject });
 }
 
 /**

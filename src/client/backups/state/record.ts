@@ -14,6 +14,8 @@ export interface AwaitedFile extends SizedItem {
   readonly isBlocked?: boolean | undefined;
   /** True if the device's file system cannot hold its name or its size. */
   readonly isRefused?: boolean | undefined;
+  /** True if the file in its place belongs to an open database that the app has not listed. */
+  readonly isInUse?: boolean | undefined;
 }
 
 /** Files that a restore has not delivered yet. */
@@ -33,6 +35,8 @@ export interface ReplacedData extends Pick<BackupRecord, 'restoredFrom' | 'delet
   readonly marks: readonly string[];
   /** The size of the database's pages in use, if it could be read. */
   readonly usedBytes?: number | undefined;
+  /** The same for the app's other databases. */
+  readonly otherDatabases?: readonly SizedItem[] | undefined;
   readonly damage?: number | undefined;
   /** The key of an encrypted database, itself encrypted under the backup key. */
   readonly sealedKey?: string | undefined;
@@ -53,9 +57,12 @@ export const identityOf = ({
 }: Pick<KnownBackup, 'id' | 'changeMark' | 'device'>): string =>
   changeMark === undefined ? id : `${changeMark} ${digestOfIds([device ?? '']).slice(0, 16)}`;
 
-/** Marks this device's last backup, because two devices can have the same name. */
-export const withOwnMarked = ({ last }: BackupRecord, info: SnapshotInfo): SnapshotInfo =>
-  info.id === last?.id ? { ...info, isThisDevice: true } : info;
+/** Marks this device's last backup, because two devices can have the same name, and the backup that it has proposed. */
+export const withOwnMarked = ({ last, proposed }: BackupRecord, info: SnapshotInfo): SnapshotInfo => ({
+  ...info,
+  ...(info.id === last?.id && { isThisDevice: true }),
+  ...(info.id === proposed && { isProposed: true }),
+});
 
 export interface IdleBackup extends KnownBackup {
   /** Whether another device's backup descends from this data. */
@@ -69,14 +76,47 @@ export interface ReplacedSnapshot {
   readonly mark: string;
 }
 
-/** A restore that is about to replace the database. The replacement is complete once the staged file is gone. */
-export interface DatabaseSwap {
-  readonly awaited: Omit<AwaitedFiles, 'hasEnded'>;
+/** A database that is about to take the place of one of the app's. */
+export interface IncomingFile {
+  /** Where it waits. Undefined if there is none. */
   readonly staged: string | undefined;
-  /** The suffixes of the SQLite logs that were downloaded with the database. */
+  /** The suffixes of the SQLite logs that wait beside it. */
   readonly logs?: readonly string[] | undefined;
-  /** The id under which the present database is moved aside, if it has data. */
+}
+
+/** The incoming main file, and those of the app's other databases that are exchanged with it. */
+export interface IncomingDatabases extends IncomingFile {
+  readonly others?: readonly (IncomingFile & { readonly name: string })[] | undefined;
+}
+
+/** The way back from restored databases that the app cannot open. The incoming databases are the old ones. */
+export interface SwapUndo extends IncomingDatabases {
+  /** The id under which the restored databases are moved aside. */
+  readonly asideId: string;
+  /** Their stamp when they were refused. */
+  readonly stamp: string;
+  /** The app's error. */
+  readonly detail: string;
+}
+
+/** A restore from the moment at which it begins to replace the databases, until the app has opened the new ones. */
+export interface DatabaseSwap extends IncomingDatabases {
+  /** Its `asideId` is also the one under which the present databases are moved aside. */
+  readonly awaited: Omit<AwaitedFiles, 'hasEnded'>;
+  /** The same id, if the main file had data. */
   readonly asideId?: string | undefined;
+  /** The items of the snapshot that are databases and their logs. */
+  readonly databaseItems?: readonly string[] | undefined;
+  readonly emptyFolders?: readonly string[] | undefined;
+  /** The key of the restored databases, itself encrypted under the backup key. */
+  readonly sealedKey?: string | undefined;
+  /** How many deletions the app had noted before. Later ones concern the restored data. */
+  readonly earlierDeletions?: number | undefined;
+  /** The stamp of the restored databases, once they are in place. */
+  readonly stamp?: string | undefined;
+  /** How often the app has ended while it tried to open them at its start. */
+  readonly crashes?: number | undefined;
+  readonly undo?: SwapUndo | undefined;
   readonly mark: string | undefined;
   readonly change?: DataChange | undefined;
   /** True if the snapshot must stay a device's backup, because it has files that this device excludes. */
@@ -289,72 +329,6 @@ export function withDeleted(record: BackupRecord, names: readonly string[]): Rec
     deleted: [...record.deleted, ...names],
     ...withoutAwaited(record, isDeleted),
     ...withoutLostFiles(record, ({ name }) => isDeleted(name)),
-  };
-}
-
-/**
- * Updates the record after a restore has replaced the database. It keeps the alerts about files that the restored
- * snapshot lacks, and forgets the others. The snapshots of those alerts stay, and the next backup raises the alerts
- * again if needed.
- * @param databaseStamp undefined if the app may have written to the restored database
- */
-export function afterCommit(
-  record: BackupRecord,
-  { awaited, mark, change, staysOnOffer }: DatabaseSwap,
-  databaseStamp: string | undefined,
-  nowMs: number,
-): RecordChange {
-  const restored = new Set(namesIn([awaited]));
-  const losses = record.losses.map((loss) => ({
-    ...loss,
-    files: loss.files.filter(({ name }) => !restored.has(name)),
-    held: loss.needsRollback ? [] : loss.held,
-    needsRollback: false,
-  }));
-  return {
-    commit: undefined,
-    chosen: undefined,
-    problem: undefined,
-    last: undefined,
-    lastBeforeRestore: record.last?.id ?? record.lastBeforeRestore,
-    sinceMs: nowMs,
-    deleted: [],
-    replaced: [],
-    isNew: false,
-    otherBackup: undefined,
-    onOffer: staysOnOffer ? [awaited.snapshot] : [],
-    unreadable: [],
-    changing: [],
-    corruptSince: undefined,
-    vacuumed: undefined,
-    mark,
-    change,
-    databaseStamp,
-    restoredFrom: awaited.snapshot,
-    proposed: undefined,
-    ...withAwaited({ ...record, ...withoutAwaited(record, (name) => restored.has(name)) }, [awaited]),
-    losses: losses.filter(({ files }) => files.length > 0),
-  };
-}
-
-/**
- * Updates the record after the person has cancelled a restore. The data now descends from a snapshot whose files it
- * will never have, so that snapshot must stay listed as a device's backup. So must the device's own earlier backup,
- * which the person may have wanted to keep. Vanished files go back to their alert instead.
- */
-export function afterCancel(record: BackupRecord): RecordChange {
-  const { awaited, losses, deleted, onOffer, lastBeforeRestore } = record;
-  const open = awaited.filter(
-    ({ hasEnded, snapshot }) => !hasEnded && !losses.some((loss) => loss.snapshot === snapshot),
-  );
-  const offered = open.map(({ snapshot }) => snapshot);
-  if (offered.length > 0 && lastBeforeRestore !== undefined) offered.push(lastBeforeRestore);
-  return {
-    chosen: undefined,
-    problem: undefined,
-    awaited: awaited.filter(({ hasEnded }) => hasEnded),
-    deleted: [...deleted, ...namesIn(open)],
-    onOffer: [...onOffer, ...offered],
   };
 }
 

@@ -1,6 +1,7 @@
 /** Turns a file into a backup item, on any platform. */
 import { toBase64url } from '#protocol/base';
 import { sleep } from '../../vault/transport/abort.ts';
+import { storableDate } from '../format/manifest.ts';
 import type { Item } from '../types.ts';
 import type { FileInfo, FileSystem } from './file-system.ts';
 
@@ -47,6 +48,8 @@ export class ListedFile implements Item {
   readonly name: string;
   readonly size: number;
   readonly onlyIfStored: boolean;
+  readonly inode: number | undefined;
+  modifiedMs: number | undefined;
   readonly #origin: Origin;
   /** The fingerprint from the listing, kept until its first use to save a system call. */
   #listed: string | undefined;
@@ -57,6 +60,8 @@ export class ListedFile implements Item {
     this.name = name;
     this.size = info.bytes;
     this.onlyIfStored = onlyIfStored;
+    this.inode = info.inode;
+    this.modifiedMs = storableDate(info.modifiedMs);
     this.#origin = origin;
     this.#listed = fingerprintOf(origin.files, info);
     this.#changedMs = info.changedMs;
@@ -90,6 +95,7 @@ export class ListedFile implements Item {
     if (listed !== undefined) return listed;
     const info = files.stat(pathOf(this.name));
     this.#changedMs = info.changedMs;
+    this.modifiedMs = storableDate(info.modifiedMs);
     return fingerprintOf(files, info);
   }
 }

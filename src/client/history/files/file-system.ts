@@ -14,6 +14,9 @@ export interface FileInfo {
    * reports them.
    */
   readonly stamp: string;
+  /** The date that the person sees, which a program can set. */
+  readonly modifiedMs?: number | undefined;
+  readonly inode?: number | undefined;
 }
 
 export interface DiskSpace {
@@ -66,6 +69,14 @@ export interface FileSystem {
   readDatabase?(path: string, offset: number, buffer: Uint8Array): Uint8Array;
   /** Runs a statement on another thread, with the platform's own SQLite. So nothing else may have the database open. */
   queryCopy?(path: string, sql: string): Promise<readonly object[]>;
+  /**
+   * Lists the inodes of the files that the app's own code has open. The list is empty on a system that refuses to rename
+   * an open file.
+   * @returns undefined if the platform cannot tell
+   */
+  openInodes(): ReadonlySet<number> | undefined;
+  /** Sets a file's date, if the platform can. */
+  setModified?(path: string, timeMs: number): void;
   rename(from: string, to: string): void;
   /** Removes a file or an empty folder. A missing one is no error. */
   remove(path: string): void;

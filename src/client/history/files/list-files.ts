@@ -53,6 +53,8 @@ export class FileList {
   readonly misnamed: SkippedItem[] = [];
   /** The names of links, pipes and devices in folders. */
   readonly irregular: string[] = [];
+  /** The names of the folders in which nothing was listed. */
+  readonly emptyFolders: string[] = [];
   readonly #files: FileSystem;
   readonly #options: ListOptions;
 
@@ -121,6 +123,7 @@ export class FileList {
         this.misnamed.push({ name, why: 'no snapshot can hold this name', kept: false });
       else names.push(name);
     }
+    if (names.length === 0 && folder !== '') this.emptyFolders.push(folder);
     return names.reverse();
   }
 

@@ -29,6 +29,9 @@ const REFUSALS = ['ENAMETOOLONG', 'EINVAL', 'EILSEQ', 'EFBIG', 'ENOENT'];
 /** How the reason begins if the device cannot hold a file at all. */
 export const REFUSED = 'the file system refuses it';
 
+/** The reason if a file is not replaced because it is open. */
+export const IN_USE = 'the file in its place is open';
+
 export const parentOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('/')));
 
 /**
@@ -49,6 +52,8 @@ export interface Placement {
   /** Tells whether the file is still wanted. Called just before it gets its final name. */
   isWanted(name: string): boolean;
   mayOverwrite(name: string, there: FileInfo): boolean;
+  /** Tells whether the name belongs to a file that the app has open, so that nothing may be put there. */
+  isInUse?(name: string, there: FileInfo | undefined): Promise<boolean>;
   /** Called just before a file is overwritten. It may move that file away. */
   onOverwrite?(name: string): void;
   /** Called once the file has its final name and the snapshot's content. */
@@ -188,6 +193,7 @@ class FolderRestore {
       return this.#files.syncFile(path);
     }
     this.#requireFreePlace(name, there);
+    await this.#requireUnused(name, there);
     const hasPart = hasParts && this.#files.find(this.#partOf(name))?.kind === 'file';
     const offset = hasPart ? await compare(this.#partOf(name)) : 0;
     const neededBytes = bytesOnDisk(bytes - offset);
@@ -234,6 +240,9 @@ class FolderRestore {
     const offset = this.#offsets.get(item.name) ?? 0;
     const isLarge = item.bytes - offset > UNSYNCED_BYTES_MAX;
     await this.#files.write(part, offset, isLarge ? this.#syncedOnTheWay(part, pieces) : pieces);
+    const { modifiedMs } = item;
+    // Ignore a failure: some file systems have no dates, or not this one.
+    if (modifiedMs !== undefined) unlessFailing(() => this.#files.setModified?.(part, modifiedMs));
     await this.#written.add({ item, part });
   }
 
@@ -277,18 +286,23 @@ class FolderRestore {
 
   async #place({ item, part }: Written): Promise<void> {
     const { name, bytes } = item;
+    const path = `${this.#root}/${name}`;
     await this.#syncPart(part);
     await this.#files.yieldToEventLoop();
+    if (!this.#newFolders.has(parentOf(path))) await this.#requireUnused(name, this.#files.find(path));
     this.#refuseLogs(name);
     if (this.#files.find(part)?.bytes !== bytes) fail('path', 'another process restores into this folder');
     // Check and rename without yielding in between, because some file systems map two names to the same file.
-    const path = `${this.#root}/${name}`;
     if (this.#options.placement?.isWanted(name) === false) return;
     const there = this.#files.find(path);
     this.#requireFreePlace(name, there);
     if (there?.bytes) this.#options.placement?.onOverwrite?.(name);
     this.#files.rename(part, path);
     this.#options.placement?.onPlaced(name);
+  }
+
+  async #requireUnused(name: string, there: FileInfo | undefined): Promise<void> {
+    if (await this.#options.placement?.isInUse?.(name, there)) fail('path', IN_USE);
   }
 
   #requireFreePlace(name: string, there: FileInfo | undefined): void {
@@ -320,6 +334,8 @@ class FolderRestore {
   #noteRefusal({ name }: ItemInfo, error: Error & { readonly code?: string }): void {
     if (error instanceof HoldfastError && error.code === 'path')
       this.#refused.push({ name, why: error.message });
+    // Windows refuses to rename a file that is open.
+    else if (error.code === 'EBUSY') this.#refused.push({ name, why: IN_USE });
     else if (REFUSALS.includes(error.code ?? ''))
       this.#refused.push({ name, why: `${REFUSED} (${error.code})` });
     else throw error;

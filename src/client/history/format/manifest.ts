@@ -12,13 +12,16 @@ import { ID_LENGTH, isObjectId } from './epoch.ts';
 import { PACK_BYTES } from './pack.ts';
 
 export const MANIFEST_BYTES_MAX = 128 << 20;
-export const LIMITS = { packs: 250_000, chunks: 2_000_000, items: 1_000_000 };
+export const LIMITS = { packs: 250_000, chunks: 2_000_000, items: 1_000_000, folders: 10_000 };
 const NAME_BYTES_MAX = 1024;
 /** The longest version, and the longest part of a name between slashes. */
 const PART_BYTES_MAX = 255;
 const PADDING_STEP = 4096;
 const HEADER_BYTES = 12;
 export const ITEM_FIXED_BYTES = 12;
+const DATE_BYTES = 6;
+/** The optional sections after the items, in their order. Earlier releases take the ones they do not know for padding. */
+const SECTION = { fingerprints: 1, dates: 2, emptyFolders: 3 };
 
 /**
  * The chunk size of databases: two SQLite pages. With one page, the manifest would grow by about as much as
@@ -37,6 +40,7 @@ export interface StoredItem extends ItemInfo {
 export interface Manifest {
   readonly items: ReadonlyMap<string, StoredItem>;
   readonly chunks: ChunkTable;
+  readonly emptyFolders?: readonly string[] | undefined;
 }
 
 export interface ItemChunk extends Chunk {
@@ -84,6 +88,8 @@ const FORBIDDEN = /(?:^|\/)[. ]*(?:\/|$)|[\\\0]/;
  */
 const LONG_PARTS = new RegExp(`(?:^|/)([^/]{${PART_BYTES_MAX / 3},})`, 'g');
 
+export const baseNameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
+
 export function foldersOf(name: string): string[] {
   const folders: string[] = [];
   for (let end = name.indexOf('/'); end > 0; end = name.indexOf('/', end + 1))
@@ -126,10 +132,10 @@ export function checkLabel(what: 'version' | 'fingerprint', name: string, text: 
  * @throws `too-large`
  */
 export function encodeManifest(
-  { items, chunks }: Manifest,
+  { items, chunks, emptyFolders = [] }: Manifest,
   { prefix = new Uint8Array(), isPadded = true } = {},
 ): Uint8Array {
-  const labels = encodeItems([...items.values()]);
+  const labels = encodeItems([...items.values()], emptyFolders);
   const size =
     prefix.length +
     HEADER_BYTES +
@@ -154,12 +160,12 @@ export function encodeManifest(
   return encoded;
 }
 
-/** Encodes what follows the packs: the items, and their fingerprints if there are any. */
-function encodeItems(items: readonly StoredItem[]): Uint8Array {
-  let characters = 0;
+/** Encodes what follows the packs: the items, and the optional sections. */
+function encodeItems(items: readonly StoredItem[], emptyFolders: readonly string[]): Uint8Array {
+  let characters = emptyFolders.reduce((sum, name) => sum + name.length + 1, 0);
   for (const { name, version = '', fingerprint = '' } of items)
     characters += name.length + version.length + fingerprint.length;
-  const encoded = new Uint8Array(3 * characters + items.length * (ITEM_FIXED_BYTES + 1) + 1);
+  const encoded = new Uint8Array(3 * characters + items.length * (ITEM_FIXED_BYTES + 1 + DATE_BYTES) + 7);
   const view = viewOf(encoded);
   let at = 0;
   function writeText(text: string, lengthBytes: 1 | 2): void {
@@ -176,10 +182,24 @@ function encodeItems(items: readonly StoredItem[]): Uint8Array {
     view.setBigUint64(at + 1, BigInt(bytes));
     at += 9;
   }
-  if (items.every(({ fingerprint }) => fingerprint === undefined)) return encoded.subarray(0, at);
-  // Append the fingerprints last, where release 0.5 ignores them as padding.
-  view.setUint8(at++, 1);
-  for (const { fingerprint = '' } of items) writeText(fingerprint, 1);
+  if (items.some(({ fingerprint }) => fingerprint !== undefined)) {
+    view.setUint8(at++, SECTION.fingerprints);
+    for (const { fingerprint = '' } of items) writeText(fingerprint, 1);
+  }
+  if (items.some(({ modifiedMs }) => modifiedMs !== undefined)) {
+    view.setUint8(at++, SECTION.dates);
+    for (const { modifiedMs = 0 } of items) {
+      view.setUint16(at, Math.floor(modifiedMs / 2 ** 32));
+      view.setUint32(at + 2, modifiedMs % 2 ** 32);
+      at += DATE_BYTES;
+    }
+  }
+  if (emptyFolders.length > 0) {
+    view.setUint8(at, SECTION.emptyFolders);
+    view.setUint32(at + 1, emptyFolders.length);
+    at += 5;
+    for (const name of emptyFolders) writeText(name, 2);
+  }
   return encoded.subarray(0, at);
 }
 
@@ -214,9 +234,35 @@ export function decodeManifest(encoded: Uint8Array): Manifest {
     rows += rowsOf(item);
   }
   if (rows !== chunks.length) fail('malformed', 'the sizes of the items do not fit the number of chunks');
-  if (!reader.done && u8.read(reader) === 1)
+  const nextSection = (): number => (reader.done ? 0 : u8.read(reader));
+  let section = nextSection();
+  if (section === SECTION.fingerprints) {
     for (const item of items.values()) Object.assign(item, { fingerprint: readText(reader) });
+    section = nextSection();
+  }
+  if (section === SECTION.dates) {
+    for (const item of items.values()) Object.assign(item, { modifiedMs: readDate(reader) });
+    section = nextSection();
+  }
+  if (section === SECTION.emptyFolders) return { items, chunks, emptyFolders: readFolders(reader) };
   return { items, chunks };
+}
+
+/** Returns a file's date as a manifest can hold it, or undefined if it is before 1970 or absurdly late. */
+export function storableDate(timeMs: number | undefined): number | undefined {
+  const rounded = Math.round(timeMs ?? 0);
+  return rounded > 0 && rounded < 2 ** (8 * DATE_BYTES) ? rounded : undefined;
+}
+
+const readDate = (reader: Reader): number | undefined =>
+  storableDate(u16.read(reader) * 2 ** 32 + u32.read(reader));
+
+function readFolders(reader: Reader): string[] {
+  return Array.from({ length: withinLimit('folders', u32.read(reader)) }, () => {
+    const name = fromUtf8(reader.take(u16.read(reader)));
+    checkLabels(name, undefined);
+    return name;
+  });
 }
 
 const isInPack = ({ pack, offset, length }: Place): boolean =>
@@ -237,5 +283,6 @@ function readItem(reader: Reader, firstRow: number): StoredItem {
     bytes: Number(u64.read(reader)),
     firstRow,
     fingerprint: undefined,
+    modifiedMs: undefined,
   };
 }

@@ -74,9 +74,9 @@ function* groupsOf({ items }: Manifest): Generator<{ items: StoredItem[]; versio
     const chunkBytes = chunkBytesOf(item.inPlace);
     for (let row = 0; isLarge && row < rowsOf(item); row += SEGMENT_ROWS) {
       const bytes = Math.min(SEGMENT_ROWS * chunkBytes, item.bytes - row * chunkBytes);
-      // Only the first segment has the version and the fingerprint, because they change with any byte of the
-      // item.
-      const labels = row === 0 ? {} : { version: undefined, fingerprint: undefined };
+      // Only the first segment has the version, the fingerprint and the date, because they change with any byte of
+      // the item.
+      const labels = row === 0 ? {} : { version: undefined, fingerprint: undefined, modifiedMs: undefined };
       yield {
         items: [{ ...item, ...labels, bytes, firstRow: item.firstRow + row }],
         version: String(item.bytes),
@@ -84,6 +84,13 @@ function* groupsOf({ items }: Manifest): Generator<{ items: StoredItem[]; versio
     }
   }
   if (group.length > 0) yield { items: group };
+}
+
+/** The empty folders get a last part of their own, which has no items. */
+function* splitIntoParts(manifest: Manifest): Generator<{ part: Manifest; version?: string | undefined }> {
+  for (const { items, version } of groupsOf(manifest)) yield { part: excerpt(manifest, items), version };
+  const { emptyFolders = [] } = manifest;
+  if (emptyFolders.length > 0) yield { part: { items: new Map(), chunks: new ChunkTable(), emptyFolders } };
 }
 
 /**
@@ -95,8 +102,8 @@ export function* partsOf(
 ): Generator<{ name: string; version: string | undefined; data: Uint8Array }> {
   let count = 0;
   let size = 0;
-  for (const { items, version } of groupsOf(manifest)) {
-    const data = encodeManifest(excerpt(manifest, items), { isPadded: false });
+  for (const { part, version } of splitIntoParts(manifest)) {
+    const data = encodeManifest(part, { isPadded: false });
     size += data.length;
     checkPartsSize(size);
     yield { name: String(count++), version, data };
@@ -113,6 +120,7 @@ export function excerpt(manifest: Manifest, items: Iterable<StoredItem>): Manife
 export class JoinedManifest implements Manifest {
   readonly items = new Map<string, StoredItem>();
   readonly chunks = new ChunkTable();
+  emptyFolders: readonly string[] | undefined;
   /** The large item whose segments are being joined. It is added only when all of them have arrived. */
   #large: StoredItem | undefined;
 
@@ -125,6 +133,7 @@ export class JoinedManifest implements Manifest {
    * @param version the part's version in the root
    */
   addPart(part: Manifest, version: string | undefined): void {
+    this.emptyFolders ??= part.emptyFolders;
     for (const item of part.items.values()) {
       const before = this.#large?.name === item.name ? this.#large : undefined;
       const added = this.#addRows(part, item);

@@ -79,7 +79,9 @@ export interface Lineage {
   readonly replaced?: { readonly ids: readonly string[]; readonly mark?: string };
   /** The item that is a SQLite database, with the size of its pages in use. */
   readonly database?: SizedItem;
-  /** The app's key of that database, if it is encrypted. */
+  /** The app's further databases, each with the size of its pages in use. */
+  readonly otherDatabases?: readonly SizedItem[];
+  /** The app's key of these databases, if they are encrypted. */
   readonly databaseKey?: string;
   /** Set if the data has had no row and no file since its first backup. */
   readonly isEmpty?: boolean;
@@ -110,6 +112,8 @@ export interface SnapshotRecord {
   readonly lineage?: Lineage;
 }
 
+const sizedItem = v.object({ name: v.string(), bytes: v.int(0) });
+
 const lineageSchema: v.Schema<Lineage> = v.object({
   device: v.text(DEVICE_LENGTH_MAX),
   installation: v.exactOptional(v.string()),
@@ -125,7 +129,8 @@ const lineageSchema: v.Schema<Lineage> = v.object({
   keepDays: v.exactOptional(v.int(1)),
   dayCount: v.exactOptional(v.int(0)),
   replaced: v.exactOptional(v.object({ ids: v.array(v.text(ID_LENGTH)), mark: v.exactOptional(v.string()) })),
-  database: v.exactOptional(v.object({ name: v.string(), bytes: v.int(0) })),
+  database: v.exactOptional(sizedItem),
+  otherDatabases: v.exactOptional(v.array(sizedItem)),
   databaseKey: v.exactOptional(v.string()),
   isEmpty: v.exactOptional(v.boolean()),
   isCorrupt: v.exactOptional(v.boolean()),

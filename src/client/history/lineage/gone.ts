@@ -1,5 +1,6 @@
 /** Measures the data that a snapshot has lost compared with its parent, using only names and sizes. */
 
+import { baseNameOf } from '../format/manifest.ts';
 import type { SizedItem } from '../format/record.ts';
 import type { GoneItem } from '../types.ts';
 import type { Loss } from '../writer/policy.ts';
@@ -28,6 +29,16 @@ function isMostOf({ items }: Sizes, gone: readonly GoneItem[]): boolean {
 
 interface Measured extends Sizes {
   readonly database: SizedItem | undefined;
+  readonly otherDatabases?: readonly SizedItem[] | undefined;
+}
+
+/** Pairs each database with its earlier self, which another device may have stored under another folder's name. */
+function* pairsOfDatabases(parent: Measured, next: Measured): Generator<readonly [SizedItem, SizedItem]> {
+  if (parent.database && next.database) yield [parent.database, next.database];
+  for (const database of next.otherDatabases ?? []) {
+    const earlier = parent.otherDatabases?.find(({ name }) => baseNameOf(name) === baseNameOf(database.name));
+    if (earlier) yield [earlier, database];
+  }
 }
 
 interface MeasuredLoss extends Loss {
@@ -44,14 +55,15 @@ export function measureLoss(
   const before = new Map<string, SizedItem>([...parent.items].filter(([name]) => !isDeleted(name)));
   const after = new Map<string, SizedItem>(next.items);
   let isDatabaseHalved = false;
-  if (parent.database && next.database && parent.items.has(parent.database.name)) {
-    // The database stays the same item if another device has another name for it.
-    const { name } = next.database;
-    before.delete(parent.database.name);
-    if (!isDeleted(name)) before.set(name, { name, bytes: parent.database.bytes });
-    after.set(name, next.database);
-    // Judge the database separately: next to many photos, even the whole database is less than half of the bytes.
-    isDatabaseHalved = !isDeleted(name) && 2 * next.database.bytes < parent.database.bytes;
+  for (const [earlier, database] of pairsOfDatabases(parent, next)) {
+    if (!parent.items.has(earlier.name)) continue;
+    const { name } = database;
+    before.delete(earlier.name);
+    after.set(name, database);
+    if (isDeleted(name)) continue;
+    before.set(name, { name, bytes: earlier.bytes });
+    // Judge a database separately: next to many photos, even the whole of it is less than half of the bytes.
+    isDatabaseHalved ||= 2 * database.bytes < earlier.bytes;
   }
   const gone = goneFrom({ items: before }, { items: after });
   const isLeft = ({ name }: GoneItem): boolean => Boolean(after.get(name)?.bytes);

@@ -12,6 +12,7 @@ import type { Catalogue } from '../catalogue.ts';
 import { union } from '../device-state.ts';
 import { type Entry, lineageOf } from '../entry.ts';
 import { foldersOf } from '../format/manifest.ts';
+import type { SizedItem } from '../format/record.ts';
 import type { Setup } from '../session.ts';
 import type { GoneItem } from '../types.ts';
 import type { BackupPolicy } from '../writer/policy.ts';
@@ -127,11 +128,13 @@ export class LineageRules {
     const before = catalogue.entries.find(({ id }) => id === parent?.id)?.record?.content;
     const stored = before?.lineage?.database ?? (parent && (await policy?.databaseIn(parent.id)));
     const fraction = parent && policy?.vacuumed?.snapshot === parent.id ? policy.vacuumed.fraction : 1;
-    const database = stored && { ...stored, bytes: Math.floor(fraction * stored.bytes) };
+    const shrunk = ({ name, bytes }: SizedItem): SizedItem => ({ name, bytes: Math.floor(fraction * bytes) });
+    const database = stored && shrunk(stored);
+    const otherDatabases = before?.lineage?.otherDatabases?.map(shrunk);
     const renamed = parent && policy && renamedSince(parent.manifest, manifest);
     const { gone, isLarge, ...measured } = measureLoss(
-      { items: parent?.manifest.items ?? new Map(), database },
-      { items: manifest.items, database: policy?.database },
+      { items: parent?.manifest.items ?? new Map(), database, otherDatabases },
+      { items: manifest.items, database: policy?.database, otherDatabases: policy?.otherDatabases },
       (name) => Boolean(policy?.isDeleted(name) || renamed?.has(name)),
     );
     const damage = (await policy?.damage) ?? 0;

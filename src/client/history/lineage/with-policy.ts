@@ -77,10 +77,10 @@ function continuedElsewhere(catalogue: Catalogue, { parent, marks }: Draft): str
 /** Data that the person has emptied does not count, because its newest state may be the one that they want. */
 function isEmptySinceSetup(
   catalogue: Catalogue,
-  { hasRows }: BackupPolicy,
+  { hasRows, otherDatabases }: BackupPolicy,
   { manifest, parent }: Draft,
 ): boolean {
-  if (hasRows || manifest.items.size > 1) return false;
+  if (hasRows || manifest.items.size > 1 + otherDatabases.length) return false;
   return parent === undefined || lineagesOf(catalogue, [parent.id])[0]?.isEmpty === true;
 }
 
@@ -94,7 +94,7 @@ function dayCountOf({ entries }: Catalogue, { parent, nowMs }: Draft): number {
 
 export function lineageWithPolicy(catalogue: Catalogue, policy: BackupPolicy, draft: Draft): Lineage {
   const { marks, parent, holds, nowMs, device, installation, damage } = draft;
-  const { replacedBy, database, databaseKey, appVersion } = policy;
+  const { replacedBy, database, otherDatabases, databaseKey, appVersion } = policy;
   const ended = replacedBy
     ? []
     : [...replacedBefore(catalogue, draft, nowMs), ...continuedElsewhere(catalogue, draft)];
@@ -122,6 +122,7 @@ export function lineageWithPolicy(catalogue: Catalogue, policy: BackupPolicy, dr
     keepDays: Math.min(policy.keepDays, Number.MAX_SAFE_INTEGER),
     dayCount: dayCountOf(catalogue, draft),
     ...(database && { database }),
+    ...(otherDatabases.length > 0 && { otherDatabases }),
     ...(databaseKey && { databaseKey }),
     ...(isEmptySinceSetup(catalogue, policy, draft) && { isEmpty: true }),
     ...(damage > 0 && { isCorrupt: true, damage }),

@@ -108,10 +108,13 @@ function daysSince(lineage: Lineage | undefined, { head, days }: Line, headKeepD
  * made more than 17 snapshots in a day without a prune, a kept snapshot can be wrongly listed as a
  * device's backup.
  * @param keepDays for the devices that record none. With 0, no device keeps any day.
+ * @param isOwnSetting whether `keepDays` is that of the pruning device alone. A device that records none then keeps all
+ *   days of its own line, because only its own prune knows its setting.
  */
 export async function lastOfEachDay(
   catalogue: Catalogue,
   keepDays: number,
+  isOwnSetting: boolean,
   health: Health,
 ): Promise<ReadonlySet<string>> {
   const kept = new Set<string>();
@@ -128,7 +131,10 @@ export async function lastOfEachDay(
     extendLine(lines, line, ancestry.continuedBy(id), lineages);
     const { day, continued } = runOf(record.content, line);
     const headKeepDays = keepDaysOf(line.head.lineage);
-    if (!line.days.has(day) && daysSince(lineage, line, headKeepDays) >= keepDaysOf(lineage)) continue;
+    const isSettingUnknown =
+      isOwnSetting && !line.head.lineage?.keepDays && isSameDevice(line.head.lineage, lineage);
+    const isExpired = !line.days.has(day) && daysSince(lineage, line, headKeepDays) >= keepDaysOf(lineage);
+    if (isExpired && !isSettingUnknown) continue;
     // Keep replaced data even beside a descendant of the same day, which has other data.
     if (lineage?.replaced) {
       // If its device has stopped, another line takes it over only when it is old.

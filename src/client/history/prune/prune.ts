@@ -13,14 +13,14 @@ import { chooseRemoval } from './retention.ts';
 const isCount = (value: number): boolean => Math.floor(value) === value && value >= 0;
 
 export async function prune(session: Session, options: Partial<PruneOptions> = {}): Promise<Pruned> {
-  const { keep = 0, keepDays = 0, dropUnfinished = false } = options;
+  const { keep = 0, keepDays = 0, dropUnfinished = false, isOwnSetting = false } = options;
   if (!Number.isInteger(keep) || keep < 1) fail('malformed', '"keep" must be a whole number, and at least 1');
   if (!isCount(keepDays)) fail('malformed', '"keepDays" must be a whole number, or Infinity');
   await checkKeyForPrune(session);
   const catalogue = await readCurrentCatalogue(session);
   const collector = new Collector(session, catalogue);
   const pins = activePins(catalogue, keepDays, session.setup.clock());
-  const removal = await chooseRemoval(catalogue, { keep, keepDays, pins }, collector);
+  const removal = await chooseRemoval(catalogue, { keep, keepDays, isOwnSetting, pins }, collector);
   return collector.run(removal, dropUnfinished);
 }
 

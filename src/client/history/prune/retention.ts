@@ -9,6 +9,8 @@ import type { Pin } from './pins.ts';
 interface Policy {
   readonly keep: number;
   readonly keepDays: number;
+  /** As in `PruneOptions`. */
+  readonly isOwnSetting?: boolean;
   /** The pins that have not expired. */
   readonly pins: readonly Pin[];
 }
@@ -36,13 +38,13 @@ function healthIn(catalogue: Catalogue, read: Pick<Collector, 'extentsOf'>): Hea
 
 export async function chooseRemoval(
   catalogue: Catalogue,
-  { keep, keepDays, pins }: Policy,
+  { keep, keepDays, isOwnSetting = false, pins }: Policy,
   read: Pick<Collector, 'extentsOf'>,
 ): Promise<Removal> {
   const { entries, keys, ancestry, expectedRivals } = catalogue;
   const health = healthIn(catalogue, read);
   const { isGood } = health;
-  const daily = await lastOfEachDay(catalogue, keepDays, health);
+  const daily = await lastOfEachDay(catalogue, keepDays, isOwnSetting, health);
   // Keep the protected snapshots explicitly: one may have a descendant on another branch, which would let it
   // expire.
   const held = heldBy(catalogue, ancestry.heads);

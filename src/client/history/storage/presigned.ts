@@ -137,6 +137,15 @@ function flawOf({ operation }: StorageRequest, { status, body, header }: Answer)
   return status === 206 && body.length <= Number(last) - Number(first) ? 'the answer ends early' : undefined;
 }
 
+function objectIn(entry: string): StoredObject {
+  return {
+    name: element(entry, 'Key') ?? '',
+    bytes: Number(element(entry, 'Size')),
+    etag: element(entry, 'ETag'),
+    modifiedMs: Date.parse(element(entry, 'LastModified') ?? '') || undefined,
+  };
+}
+
 /**
  * Reads all pages of a ListObjectsV2.
  * @returns the objects, with their full keys
@@ -149,8 +158,7 @@ export async function listPages(
   let continuationToken: string | undefined;
   for (let page = 0; page < PAGES_MAX; page += 1) {
     const xml = await readPage(continuationToken);
-    for (const entry of xml.split('<Contents>').slice(1))
-      objects.push({ name: element(entry, 'Key') ?? '', bytes: Number(element(entry, 'Size')) });
+    for (const entry of xml.split('<Contents>').slice(1)) objects.push(objectIn(entry));
     if (element(xml, 'IsTruncated') === 'false') return objects;
     const next = element(xml, 'NextContinuationToken');
     if (next === undefined || next === continuationToken) break;

@@ -6,6 +6,10 @@ export interface StoredObject {
   /** The full name, with its prefix. */
   readonly name: string;
   readonly bytes: number;
+  /** A string that changes with the content. With this or `modifiedMs`, `Backups` notices an overwritten object. */
+  readonly etag?: string | undefined;
+  /** When the object was last written, in milliseconds since 1970. */
+  readonly modifiedMs?: number | undefined;
 }
 
 /** A part of an object. Its length is at least 1. */

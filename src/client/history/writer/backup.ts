@@ -95,7 +95,7 @@ async function run(
     session.droppedBytes = droppedBytes(atStart, reusable, items);
     const upload = new Upload(session, atStart, reusable);
     try {
-      const uploaded = await upload.run(items, checkpoints, { skipUnreadable, mainName: policy?.mainName });
+      const uploaded = await upload.run(items, checkpoints, skipUnreadable, policy);
       lastTry = uploaded.manifest;
       const checkDue = await isCheckDue(session, atStart, uploaded.manifest);
       const published = await session.withRetries(() =>

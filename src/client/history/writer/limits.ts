@@ -9,8 +9,8 @@ import { inOrderOf } from './items.ts';
 /** Why an item is skipped if the snapshot has no room for it. */
 export const BEYOND_LIMITS = 'a snapshot cannot hold more items or bytes';
 
-/** The maximum size of a file's version and fingerprint in a manifest, including the header of their part. */
-const LABEL_BYTES = 16;
+/** The maximum size of a file's version, fingerprint and date in a manifest, including the header of their part. */
+const LABEL_BYTES = 22;
 
 /** Tracks the remaining capacity of one snapshot. */
 class Room {
@@ -46,21 +46,24 @@ export interface Beyond {
  * Finds the items that do not fit. Space goes to the previous copies first, so that none of them is displaced by a
  * new item, or by one that has grown.
  * @param last the manifest with the previous copies
- * @param main the item that must fit
- * @throws `too-large` if `main` does not fit
+ * @param databases the items that must fit
+ * @throws `too-large` if they do not
  */
 export function beyondLimits(
   items: ReadonlyMap<string, Item>,
   sizes: ReadonlyMap<string, number>,
   last: Manifest | undefined,
-  main: string,
+  databases: readonly string[],
 ): Beyond[] {
   const rowsOf = ({ name, inPlace = false }: Item, size = sizes.get(name)): number =>
     Math.ceil((size ?? last?.items.get(name)?.bytes ?? 0) / chunkBytesOf(inPlace));
-  const mainItem = items.get(main);
   const room = new Room();
-  room.take(withinLimit('chunks', mainItem ? rowsOf(mainItem) : 0), main);
-  const others = [...inOrderOf(last, items)].filter((item) => item !== mainItem);
+  let requiredRows = 0;
+  for (const item of databases.flatMap((name) => items.get(name) ?? [])) {
+    requiredRows = withinLimit('chunks', requiredRows + rowsOf(item));
+    room.take(rowsOf(item), item.name);
+  }
+  const others = [...inOrderOf(last, items)].filter(({ name }) => !databases.includes(name));
   const keptRows = new Map<Item, number>();
   for (const item of others) {
     const copy = last?.items.get(item.name);

@@ -123,7 +123,8 @@ export class ManifestBuilder {
     for (const copy of copies) {
       const chunks = this.#locate(copy) ?? (await this.#move([copy]).then(() => this.#locate(copy)));
       if (chunks === undefined) continue;
-      this.#items.set(copy.item.name, { ...copy.stored, firstRow: this.#chunks.rowCount });
+      const { modifiedMs = copy.stored.modifiedMs } = copy.item;
+      this.#items.set(copy.item.name, { ...copy.stored, modifiedMs, firstRow: this.#chunks.rowCount });
       await this.#chunks.addRows(chunks, copy.item);
       return true;
     }
@@ -177,7 +178,15 @@ export class ManifestBuilder {
     const after = await fingerprintOf(item);
     const fingerprint = typeof after === 'string' ? after : undefined;
     if (fingerprint === (typeof before === 'string' ? before : undefined))
-      return { name, version, inPlace, bytes, firstRow, fingerprint: version && fingerprint };
+      return {
+        name,
+        version,
+        inPlace,
+        bytes,
+        firstRow,
+        fingerprint: version && fingerprint,
+        modifiedMs: item.modifiedMs,
+      };
     if (readings === READINGS_MAX)
       throw new Unreadable(
         new HoldfastError('path', `${JSON.stringify(name)} ${KEEPS_CHANGING}`, {

@@ -31,7 +31,7 @@ export interface ReportedLoss extends Loss {
 export interface Vacuumed {
   /** The last snapshot from before it. */
   readonly snapshot: string;
-  /** The pages in use afterwards, as a fraction of those before. */
+  /** The pages in use afterwards, as a fraction of those before, in the database that has shrunk most. */
   readonly fraction: number;
 }
 
@@ -50,6 +50,8 @@ export interface BackupPolicy {
   /** The name of the item that has the marks (lineage markers). */
   readonly mainName: string;
   readonly database: SizedItem | undefined;
+  readonly otherDatabases: readonly SizedItem[];
+  readonly emptyFolders: readonly string[];
   /** False if the database is known to have none of the app's data. */
   readonly hasRows: boolean;
   readonly vacuumed?: Vacuumed | undefined;

@@ -11,6 +11,7 @@ import { inOrderOf, isPending, sizesOf } from './items.ts';
 import { BEYOND_LIMITS, beyondLimits } from './limits.ts';
 import { ManifestBuilder } from './manifest-builder.ts';
 import { Packer } from './packer.ts';
+import type { BackupPolicy } from './policy.ts';
 import type { Reusable } from './reuse.ts';
 import { Uploader } from './uploader.ts';
 
@@ -40,20 +41,18 @@ export class Upload {
     this.#builder = new ManifestBuilder(session, catalogue.keys, reusable, this.#packer);
   }
 
-  /**
-   * @param mainName the item that must fit. If it is given, other items that exceed a snapshot's limits are
-   *   skipped.
-   */
+  /** @param policy if it is given, the files that exceed a snapshot's limits are skipped */
   async run(
     items: ReadonlyMap<string, Item>,
     checkpoints: Checkpoints,
-    { skipUnreadable, mainName }: { readonly skipUnreadable: boolean; readonly mainName: string | undefined },
+    skipUnreadable: boolean,
+    policy: BackupPolicy | undefined,
   ): Promise<Uploaded> {
     const session = this.#session;
     const { base } = this.#reusable;
     const sizes =
-      session.reportsProgress || mainName ? await sizesOf(items.values()) : new Map<string, number>();
-    const fitting = mainName ? this.#withinLimits(items, sizes, mainName) : items;
+      session.reportsProgress || policy ? await sizesOf(items.values()) : new Map<string, number>();
+    const fitting = policy ? this.#withinLimits(items, sizes, policy) : items;
     const inOrder = [...inOrderOf(base, fitting)];
     let leftBytes = [...sizes.values()].reduce((sum, size) => sum + size, 0);
     session.expectBytes(leftBytes);
@@ -68,7 +67,7 @@ export class Upload {
         // Cap the count, so that a second try counts no item twice.
         session.advance('done', session.progress.done < items.size ? 1 : 0);
       }
-      const manifest = await this.#builder.manifest();
+      const manifest = { ...(await this.#builder.manifest()), emptyFolders: policy?.emptyFolders };
       this.unneeded = this.#unusedSoFar();
       await this.#packer.flush(manifest.chunks);
       return { manifest, root: await this.#storeParts(manifest), skipped: this.#builder.skipped };
@@ -84,9 +83,10 @@ export class Upload {
   #withinLimits(
     items: ReadonlyMap<string, Item>,
     sizes: Map<string, number>,
-    mainName: string,
+    { mainName, otherDatabases }: BackupPolicy,
   ): ReadonlyMap<string, Item> {
-    const beyond = beyondLimits(items, sizes, this.#reusable.descent.lastCopies[0], mainName);
+    const databases = [mainName, ...otherDatabases.map(({ name }) => name)];
+    const beyond = beyondLimits(items, sizes, this.#reusable.descent.lastCopies[0], databases);
     if (beyond.length === 0) return items;
     const fitting = new Map(items);
     const data = (): Promise<never> => Promise.reject(new Error(BEYOND_LIMITS));

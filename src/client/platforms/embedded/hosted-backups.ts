@@ -1,5 +1,7 @@
 /** Opens `Backups` with a database that the host (the native app) makes available on request. */
+import { fail } from '#protocol/base';
 import { Backups } from '../../backups/backups.ts';
+import type { AppDatabase } from '../../backups/options.ts';
 import type { BackupsState } from '../../backups/state/types.ts';
 import type { MobileBackupAccount } from '../mobile/backup-account.ts';
 import type { MobileBackupsOptions } from '../mobile/backups.ts';
@@ -9,6 +11,7 @@ import { StateReporter } from './state-reporter.ts';
 
 export interface HostedBackupsOptions extends Omit<MobileBackupsOptions, 'database'> {
   readonly database?: HostDatabase;
+  readonly otherDatabases?: readonly HostDatabase[];
   onState(state: BackupsState): Promise<void>;
 }
 
@@ -21,10 +24,14 @@ export interface HostedBackups {
 
 export async function hostBackups(
   account: MobileBackupAccount,
-  { onState, database: given, ...options }: HostedBackupsOptions,
+  { onState, database: main, otherDatabases = [], ...options }: HostedBackupsOptions,
 ): Promise<HostedBackups> {
   const closing = new AbortController();
-  const database = given && (await borrowFrom(given, closing.signal));
+  if (main === undefined && otherDatabases.length > 0)
+    fail('configuration', 'pass your first database as "database", and only the others as "otherDatabases"');
+  const borrow = (given: HostDatabase): Promise<AppDatabase> => borrowFrom(given, closing.signal);
+  const database =
+    main && ([await borrow(main), ...(await Promise.all(otherDatabases.map(borrow)))] as const);
   const backups = account.openBackups({ ...options, database });
   return {
     backups,

@@ -72,6 +72,7 @@ function filesOf(functions: FileFunctions, requests: OpenRequests): DeviceFiles 
     makeFolder: (path) => call('makeFolder', path),
     read: (path, offset, length) => call('read', path, offset, length),
     write: (path, offset, bytes) => call('write', path, offset, bytes),
+    setModified: (path, timeMs) => functions['setModified'] && call('setModified', path, timeMs),
     rename: (from, to) => call('rename', from, to),
     remove: (path) => call('remove', path),
     sync: (path) => requests.ask('syncFile', [path]).then(() => undefined, rethrowWithCode),

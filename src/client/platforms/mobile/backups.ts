@@ -40,7 +40,7 @@ export function openMobileBackups(
     },
     {
       locate,
-      isConfined: files.isConfined,
+      mayCreate: files.mayCreate,
       files: (signal) => fileSystemOf(files, primitives.sha256, signal),
       primitives,
       stateOf: (accountId) => historyStateOn(platform, root, accountId),

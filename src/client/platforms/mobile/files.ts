@@ -1,7 +1,7 @@
 /** Implements `FileSystem` with the few file operations that every phone has. None of them leaves a file open. */
 import { concatBytes, fail, HoldfastError, utf8 } from '#protocol/base';
 import { codeOf, type DiskSpace, type FileInfo, type FileSystem } from '../../history/files/file-system.ts';
-import { parentOf } from '../../history/files/restore-files.ts';
+import { parentOf, unlessFailing } from '../../history/files/restore-files.ts';
 import { yieldingAfter } from '../../history/files/turns.ts';
 import { free } from '../../history/memory.ts';
 import { abortable, sleep } from '../../vault/transport/abort.ts';
@@ -11,8 +11,8 @@ import { abortable, sleep } from '../../vault/transport/abort.ts';
  * known to be missing.
  */
 export interface DeviceFiles {
-  /** True if entries can be created only in some of the app's folders. */
-  readonly isConfined?: boolean;
+  /** Tells whether a file can be created at this path, if the platform confines that to some of the app's folders. */
+  mayCreate?(path: string): boolean;
   stat(path: string, followsLinks: boolean): FileInfo;
   list(folder: string): readonly string[];
   space(folder: string): DiskSpace;
@@ -22,6 +22,7 @@ export interface DeviceFiles {
   read(path: string, offset: number, length: number): Uint8Array | Promise<Uint8Array>;
   /** Writes at an offset. It creates the file only if the offset is 0, and never truncates it. */
   write(path: string, offset: number, bytes: Uint8Array): void;
+  setModified?(path: string, timeMs: number): void;
   /** Renames a file, replacing any that has the new name. */
   rename(from: string, to: string): void;
   /** Removes a file or an empty folder. */
@@ -88,6 +89,17 @@ export function makeFolders(device: DeviceFiles, path: string): string[] {
 export const syncFolder = (device: DeviceFiles, path: string): Promise<void> =>
   device.sync(path).catch((error) => (error instanceof HoldfastError ? Promise.reject(error) : undefined));
 
+const DESCRIPTORS = '/dev/fd';
+
+function openInodesOn(device: DeviceFiles): ReadonlySet<number> | undefined {
+  // Without inodes, as with Expo, there is nothing to compare.
+  if (unlessFailing(() => device.stat(DESCRIPTORS, true).inode) === undefined) return undefined;
+  const opened = unlessFailing(() => device.list(DESCRIPTORS))?.flatMap(
+    (name) => unlessFailing(() => device.stat(`${DESCRIPTORS}/${name}`, true)) ?? [],
+  );
+  return opened && new Set(opened.flatMap(({ kind, inode = [] }) => (kind === 'file' ? inode : [])));
+}
+
 /**
  * Adapts the device's files to the SDK's `FileSystem`.
  * @param signal the call's abort signal. An aborted call does not wait for its readers, so they must stop
@@ -105,6 +117,8 @@ export function fileSystemOf(
     space: (folder) => device.space(folder),
     makeFolder: (path) => device.makeFolder(path),
     makeFolders: (path) => makeFolders(device, path),
+    openInodes: () => openInodesOn(device),
+    setModified: (path, timeMs) => device.setModified?.(path, timeMs),
     rename: (from, to) => device.rename(from, to),
     remove: (path) => unlessMissing(() => device.remove(path)),
     removeLarge: async (path) => unlessMissing(() => device.remove(path)),

@@ -38,6 +38,10 @@ export interface ExpoFileSystem {
   readonly Paths: { readonly availableDiskSpace: number; readonly totalDiskSpace: number };
 }
 
+/** On Android, Expo creates nothing in the app's private folder but below `files` and `cache`. */
+const OUTSIDE_OF_EXPOS_FOLDERS =
+  /^(\/data|\/mnt\/expand\/[^/]+)\/(data|user(_de)?\/\d+)\/[^/]+\/(?!files\/|cache\/)/;
+
 const uriOf = (path: string): string => `file://${path.split('/').map(encodeURIComponent).join('/')}`;
 
 /**
@@ -108,7 +112,7 @@ export function filesOf({ File, Directory, Paths }: ExpoFileSystem): DeviceFiles
   }
 
   return {
-    isConfined: true,
+    mayCreate: (path) => !OUTSIDE_OF_EXPOS_FOLDERS.test(path),
     list,
     // Expo measures only the device's own storage.
     space: () => ({ freeBytes: Paths.availableDiskSpace, totalBytes: Paths.totalDiskSpace }),
@@ -120,6 +124,7 @@ export function filesOf({ File, Directory, Paths }: ExpoFileSystem): DeviceFiles
         kind: 'file',
         bytes: size,
         changedMs: lastModified,
+        modifiedMs: lastModified,
         stamp: `${size} ${lastModified} ${creationTime}`,
       };
     },

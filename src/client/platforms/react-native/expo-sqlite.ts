@@ -24,9 +24,12 @@ export interface ExpoSqlite<Connection extends ExpoConnection> {
 
 /** What `expoDatabase` needs from the app. */
 export interface ExpoDatabaseOptions<Connection extends ExpoConnection> {
-  /** Closes the app's connection. The app's queries must then wait until `open`. */
+  /** Closes the app's connection, if it has one. The app's queries must then wait until `open`. */
   close(): unknown;
-  /** Opens the app's connection again after a restore. */
+  /**
+   * Opens the app's connection. `Backups.start` calls it, and so does a restore. If your app cannot use the database,
+   * close the connection and throw: the restore is then undone.
+   */
   open(): unknown;
   /** Sets up a new connection as the app does, for example with SQLCipher's key. */
   prepare?(connection: Connection): unknown;
@@ -48,8 +51,14 @@ export function expoDatabase<Connection extends ExpoConnection>(
   name: string,
   options: ExpoDatabaseOptions<Connection>,
 ): AppDatabase {
+  let isOpened = false;
+  async function open(): Promise<void> {
+    if (!isOpened) await options.open();
+    isOpened = true;
+  }
   return {
     path: `${sqlite.defaultDatabaseDirectory}/${name}`,
+    open,
     async withConnection(use) {
       const lent = await sqlite.openDatabaseAsync(name, {
         useNewConnection: true,
@@ -66,8 +75,9 @@ export function expoDatabase<Connection extends ExpoConnection>(
     },
     async whileClosed(replace) {
       await options.close();
+      isOpened = false;
       await replace();
-      await options.open();
+      await open();
     },
   };
 }

@@ -67,15 +67,19 @@ actor Bridge {
     release(handle)
   }
 
+  /// Returns the number by which the script calls this function.
+  private func register(_ body: @escaping Callback, owner: Int) -> Int {
+    let number = nextId()
+    functions[number] = AppFunction(owner: owner, body: body)
+    return number
+  }
+
   private func perform(_ call: Call, id: Int, handle: Int?) async throws -> JSON {
     try Task.checkCancellation()
     defer { withExtendedLifetime(call.target) {} }
     var arguments = call.arguments.mapValues { $0.json }
-    for (name, body) in call.callbacks {
-      let number = nextId()
-      functions[number] = AppFunction(owner: id, body: body)
-      arguments[name] = number.json
-    }
+    for (name, body) in call.callbacks { arguments[name] = register(body, owner: id).json }
+    for (name, bodies) in call.callbackLists { arguments[name] = bodies.map { register($0, owner: id) }.json }
     let params: JSON = ["target": call.target?.id, "handle": handle, "args": arguments]
     let pending = request(call.method, id: id, params: params)
     let reply = try await withTaskCancellationHandler {

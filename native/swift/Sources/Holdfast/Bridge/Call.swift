@@ -7,6 +7,7 @@ struct Call: Sendable {
   var target: Handle?
   var arguments: [String: any ToJSON] = [:]
   var callbacks: [String: Callback] = [:]
+  var callbackLists: [String: [Callback]] = [:]
 }
 
 /// Names an object in the script, and closes it when the app has let go of it.

@@ -104,6 +104,7 @@ final class Engine: @unchecked Sendable {
       "makeFolder": .procedure { try Files.makeFolder($0[0].string) },
       "read": .function { try .bytes(Files.read($0[0].string, offset: $0[1].size, length: $0[2].size)) },
       "write": .procedure { try Files.write($0[0].string, offset: $0[1].size, data: $0[2].bytes) },
+      "setModified": .procedure { try Files.setModified($0[0].string, timeMs: $0[1].size) },
       "rename": .procedure { try Files.move($0[0].string, to: $0[1].string) },
       "remove": .procedure { try Files.delete($0[0].string) },
     ]

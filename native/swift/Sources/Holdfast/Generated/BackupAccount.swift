@@ -465,6 +465,8 @@ extension BackupAccount {
   ///   - keepDays: For how many days this device's earlier backups are kept. By default 30.
   ///   - appVersion: It is listed with each snapshot.
   ///   - isDatabaseKeyElsewhere: True if a new device gets that key by other means.
+  ///   - otherDatabases: The further databases that the app keeps open.
+  ///   - syncsDevices: True if the app synchronises a person's devices by itself.
   ///   - getDatabaseKey: For an encrypted database: gives the key that opens it now. Each snapshot keeps that key.
   ///   - setDatabaseKey: Saves the key with which the app opens the database from now on. A restore calls it inside
   ///     `whileClosed`.
@@ -482,6 +484,8 @@ extension BackupAccount {
     keepDays: Int? = nil,
     appVersion: String? = nil,
     isDatabaseKeyElsewhere: Bool? = nil,
+    otherDatabases: [any LentDatabase]? = nil,
+    syncsDevices: Bool? = nil,
     getDatabaseKey: (@Sendable () async throws -> String)? = nil,
     setDatabaseKey: (@Sendable (String) async throws -> Void)? = nil,
     headers: @escaping @Sendable () async throws -> [String: String]
@@ -500,6 +504,7 @@ extension BackupAccount {
       "keepDays": keepDays,
       "appVersion": appVersion,
       "isDatabaseKeyElsewhere": isDatabaseKeyElsewhere,
+      "syncsDevices": syncsDevices,
     ]
     call.callbacks["database"] = database?.callback()
     if let getDatabaseKey {
@@ -511,6 +516,7 @@ extension BackupAccount {
         return .null
       }
     }
+    call.callbackLists["otherDatabases"] = otherDatabases?.map { $0.callback() }
     call.callbacks["onState"] = states.callback
     call.callbacks["headers"] = { _ in try await headers().json }
     return try await Backups(Bridge.shared.create(call), states)

@@ -2,7 +2,14 @@
 import Foundation
 
 extension Backups {
-  /// Reads the state from the disk. It sends no request, and waits for no backup. Call it when the app starts.
+  /// Finishes or undoes a restore that was killed while it replaced the database. Call it when the app starts, before
+  /// it uses the database.
+  public func start() async throws -> BackupsState {
+    let call = Call(method: "backups.start", target: self.handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Reads the state from the disk. It sends no request, waits for no backup, and does not use the database.
   public func status() async throws -> BackupsState {
     let call = Call(method: "backups.status", target: self.handle)
     return try await Bridge.shared.run(call).decoded()

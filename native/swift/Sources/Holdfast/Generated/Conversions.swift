@@ -345,6 +345,9 @@ extension SnapshotInfo: FromJSON {
     appVersion = try json["appVersion"].decoded()
     isCorrupt = try json["isCorrupt"].decoded()
     isReplaced = try json["isReplaced"].decoded()
+    isThisDevice = try json["isThisDevice"].decoded()
+    isProposed = try json["isProposed"].decoded()
+    isEmpty = try json["isEmpty"].decoded()
   }
 }
 

@@ -976,6 +976,12 @@ public struct SnapshotInfo: Sendable, Equatable {
   public var isCorrupt: Bool?
   /// A restore has replaced this data. It is no device's backup.
   public var isReplaced: Bool?
+  /// In `devices`: it is the last backup of this device.
+  public var isThisDevice: Bool?
+  /// In `devices`: the last question of `restore` has proposed it.
+  public var isProposed: Bool?
+  /// Its device has had no row and no file since its first backup.
+  public var isEmpty: Bool?
 
   public init(
     id: String,
@@ -992,7 +998,10 @@ public struct SnapshotInfo: Sendable, Equatable {
     changedAtMs: Int? = nil,
     appVersion: String? = nil,
     isCorrupt: Bool? = nil,
-    isReplaced: Bool? = nil
+    isReplaced: Bool? = nil,
+    isThisDevice: Bool? = nil,
+    isProposed: Bool? = nil,
+    isEmpty: Bool? = nil
   ) {
     self.id = id
     self.status = status
@@ -1009,6 +1018,9 @@ public struct SnapshotInfo: Sendable, Equatable {
     self.appVersion = appVersion
     self.isCorrupt = isCorrupt
     self.isReplaced = isReplaced
+    self.isThisDevice = isThisDevice
+    self.isProposed = isProposed
+    self.isEmpty = isEmpty
   }
 }
 

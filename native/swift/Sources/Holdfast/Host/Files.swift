@@ -11,12 +11,13 @@ enum Files {
     let kinds: [mode_t: String] = [S_IFREG: "file", S_IFDIR: "folder"]
     let (modified, changed) = Platform.times(of: info)
     let times = "\(modified.tv_sec).\(modified.tv_nsec) \(changed.tv_sec).\(changed.tv_nsec)"
-    let changedMs = Double(changed.tv_sec) * 1e3 + Double(changed.tv_nsec) / 1e6
     return [
       "kind": kinds[info.st_mode & S_IFMT] ?? "other",
       "bytes": Int(info.st_size),
-      "changedMs": JSON.number(changedMs),
+      "changedMs": JSON.number(milliseconds(of: changed)),
       "stamp": "\(info.st_size) \(times) \(info.st_ino)",
+      "modifiedMs": JSON.number(milliseconds(of: modified)),
+      "inode": JSON.number(Double(info.st_ino)),
     ]
   }
 
@@ -76,6 +77,11 @@ enum Files {
     }
   }
 
+  static func setModified(_ path: String, timeMs: Int) throws {
+    let time = timespec(tv_sec: timeMs / 1000, tv_nsec: timeMs % 1000 * 1_000_000)
+    try check(path) { utimensat(AT_FDCWD, $0, [time, time], AT_SYMLINK_NOFOLLOW) }
+  }
+
   static func move(_ path: String, to target: String) throws {
     try refuseNul(in: target)
     try check(path) { rename($0, target) }
@@ -91,6 +97,10 @@ enum Files {
         try check(path) { _ in Platform.sync(file) }
       }
     }
+  }
+
+  private static func milliseconds(of time: timespec) -> Double {
+    Double(time.tv_sec) * 1e3 + Double(time.tv_nsec) / 1e6
   }
 
   private static func withFile(_ path: String, flags: Int32, _ use: (Int32) throws -> Void) throws {

@@ -116,8 +116,13 @@ const snapshotId = [string, 'A snapshot from `devices` or `list`.'] as const;
 type Names = Exclude<MethodNames<Backups>, 'subscribe' | 'open'> | 'listFiles' | 'readFile';
 
 export const backupsMethods: Record<Names, Method<Target>> = {
+  start: method({
+    doc: 'Finishes or undoes a restore that was killed while it replaced the database. Call it when the app starts, before it uses the database.',
+    result: backupsState,
+    run: ({ backups }, args) => backups.start(args),
+  }),
   status: method({
-    doc: 'Reads the state from the disk. It sends no request, and waits for no backup. Call it when the app starts.',
+    doc: 'Reads the state from the disk. It sends no request, waits for no backup, and does not use the database.',
     result: backupsState,
     run: ({ backups }, args) => backups.status(args),
   }),

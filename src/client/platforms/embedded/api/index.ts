@@ -115,6 +115,8 @@ const openBackups = method({
       'Saves the key with which the app opens the database from now on. A restore calls it inside `whileClosed`.',
     ],
     isDatabaseKeyElsewhere: [optional(boolean), 'True if a new device gets that key by other means.'],
+    otherDatabases: [optional(list(database)), 'The further databases that the app keeps open.'],
+    syncsDevices: [optional(boolean), "True if the app synchronises a person's devices by itself."],
     onState: stateCallback(backupsState),
     headers: [callback(nothing, map(string)), "Gives the headers of this person's login, for that server."],
   },

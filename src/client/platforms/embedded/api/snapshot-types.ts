@@ -37,6 +37,9 @@ export const snapshotInfo = record('SnapshotInfo', 'One backup in a history.', {
   appVersion: optional(string),
   isCorrupt: [optional(boolean), 'The database had damaged pages when it was backed up.'],
   isReplaced: [optional(boolean), "A restore has replaced this data. It is no device's backup."],
+  isThisDevice: [optional(boolean), 'In `devices`: it is the last backup of this device.'],
+  isProposed: [optional(boolean), 'In `devices`: the last question of `restore` has proposed it.'],
+  isEmpty: [optional(boolean), 'Its device has had no row and no file since its first backup.'],
 });
 
 export const describeSnapshot = (info: SnapshotInfo): ValueOf<typeof snapshotInfo> => ({

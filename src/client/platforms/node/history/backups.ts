@@ -1,9 +1,11 @@
 /** Provides `openBackups` for Node's file system. */
 import { hash } from 'node:crypto';
-import { join, resolve, sep } from 'node:path';
+import { readlinkSync, realpathSync } from 'node:fs';
+import { dirname, join, resolve, sep } from 'node:path';
 import { Backups } from '../../../backups/backups.ts';
 import type { BackupsPlatform } from '../../../backups/context.ts';
 import type { BackupsOptions } from '../../../backups/options.ts';
+import { unlessFailing } from '../../../history/files/restore-files.ts';
 import { defaultFolder, fileStorage } from '../files.ts';
 import { withFileLock } from '../lock.ts';
 import { nodeFileSystem } from './file-system.ts';
@@ -21,11 +23,18 @@ export interface NodeBackupsOptions extends BackupsOptions {
 
 const locate = (path: string, base = '.'): string => resolve(base, path).split(sep).join('/');
 
+function resolveLink(path: string): string {
+  const target = unlessFailing(() => readlinkSync(path));
+  if (target === undefined) return path;
+  return locate(unlessFailing(() => realpathSync(path)) ?? target, dirname(path));
+}
+
 export function nodePlatform({ folder, stateFolder }: NodeBackupsOptions): BackupsPlatform {
   const root = (): string =>
     stateFolder ?? join(defaultFolder(), 'backups', hash('sha256', locate(folder)).slice(0, 16));
   return {
     locate,
+    resolveLink,
     files: () => nodeFileSystem,
     primitives: nodePrimitives,
     stateOf(accountId) {
@@ -37,7 +46,7 @@ export function nodePlatform({ folder, stateFolder }: NodeBackupsOptions): Backu
 }
 
 /**
- * Opens the backups of an app's folder and database. It touches no file and sends no request before the first call,
+ * Opens the backups of an app's folder and database. It changes no file and sends no request before the first call,
  * except to tell the storage of a new key.
  * @param options the account, the storage, the folder, and the database if there is one
  * @returns the backups; keep them for as long as the account

@@ -1,5 +1,6 @@
 /** Reads and copies the file of an open SQLite database, synchronously and without releasing its locks. */
-import { closeSync, fstatSync, openSync, readSync, statSync, writeFileSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readdirSync, readSync, statSync, writeFileSync } from 'node:fs';
+import { unlessFailing } from '../../../history/files/restore-files.ts';
 
 const PIECE_BYTES = 1 << 20;
 /** The bytes that SQLite locks, and never uses for data. On Windows, no other handle can read them meanwhile. */
@@ -19,6 +20,18 @@ function descriptorOf(path: string): number {
   if (kept !== undefined) closeSync(kept);
   descriptors.set(path, opened);
   return opened;
+}
+
+/** Implements `FileSystem.openInodes`. It leaves out the descriptors that this module keeps. */
+export function openInodes(): ReadonlySet<number> | undefined {
+  if (process.platform === 'win32') return new Set();
+  const kept = new Set(descriptors.values());
+  const ofApp = unlessFailing(() => readdirSync('/dev/fd'))
+    ?.map(Number)
+    .filter((descriptor) => !kept.has(descriptor));
+  // Some are closed by now, such as that of the listing.
+  const opened = ofApp?.flatMap((descriptor) => unlessFailing(() => fstatSync(descriptor)) ?? []);
+  return opened && new Set(opened.filter((stats) => stats.isFile()).map(({ ino }) => ino));
 }
 
 /** Reads like `readSync`, but stops before the lock bytes, and gives zeros in their place. @returns the bytes read */

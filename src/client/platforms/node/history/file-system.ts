@@ -21,6 +21,7 @@ import {
   type Stats,
   statfsSync,
   statSync,
+  utimesSync,
   writeSync,
   writev,
 } from 'node:fs';
@@ -34,7 +35,7 @@ import { yieldingAfter } from '../../../history/files/turns.ts';
 import { free } from '../../../history/memory.ts';
 import { syncFolder } from '../files.ts';
 import { isBusy, whenUnlocked, whenUnlockedSync } from '../short-locks.ts';
-import { copyDatabaseFile, readDatabaseFile } from './database-file.ts';
+import { copyDatabaseFile, openInodes, readDatabaseFile } from './database-file.ts';
 import { queryInThread } from './query-in-thread.ts';
 
 const PIECE_BYTES = 1 << 20;
@@ -49,7 +50,14 @@ const fsyncAsync = promisify(fsync);
 function infoOf(stats: Stats): FileInfo {
   const { size, mtimeMs, ctimeMs, ino } = stats;
   const kind = stats.isFile() ? 'file' : stats.isDirectory() ? 'folder' : 'other';
-  return { kind, bytes: size, changedMs: ctimeMs, stamp: `${size} ${mtimeMs} ${ctimeMs} ${ino}` };
+  return {
+    kind,
+    bytes: size,
+    changedMs: ctimeMs,
+    stamp: `${size} ${mtimeMs} ${ctimeMs} ${ino}`,
+    modifiedMs: mtimeMs,
+    inode: ino,
+  };
 }
 
 function find(path: string): FileInfo | undefined {
@@ -185,6 +193,8 @@ export const nodeFileSystem: FileSystem = {
   readDatabase: readDatabaseFile,
   // Open the copy for writing. Otherwise SQLite would leave a write-ahead log next to it.
   queryCopy: (path, sql) => queryInThread({ path, options: {}, sql }),
+  openInodes,
+  setModified: (path, timeMs) => utimesSync(path, new Date(), new Date(timeMs)),
   rename: (from, to) => whenUnlockedSync(() => renameSync(from, to)),
   remove: (path) => whenUnlockedSync(() => remove(path)),
   removeLarge: (path) => whenUnlocked(() => rm(path, { force: true })),

@@ -88,7 +88,7 @@ async function list(folder: string, prefix: string): Promise<StoredObject[]> {
   const found = await mapConcurrently(files, async (file) => {
     const name = `${prefix}${file}`;
     const stats = await stat(join(folder, name)).catch(unlessAbsent);
-    return stats?.isFile() ? [{ name, bytes: stats.size }] : [];
+    return stats?.isFile() ? [{ name, bytes: stats.size, modifiedMs: stats.mtimeMs }] : [];
   });
   return found.flat();
 }

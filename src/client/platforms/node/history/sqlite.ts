@@ -1,4 +1,5 @@
 /** Makes a node:sqlite or better-sqlite3 connection available to `Backups`. */
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { fail } from '#protocol/base';
 import type { AppDatabase } from '../../../backups/options.ts';
@@ -82,43 +83,66 @@ function query(connection: SqliteConnection, sql: string): object[] {
   return [];
 }
 
+function pathOf(connection: SqliteConnection): string {
+  const [main] = query(connection, 'PRAGMA database_list') as { readonly file: string }[];
+  return main?.file || fail('configuration', 'a database in memory cannot be backed up');
+}
+
 /**
  * Makes the option `database` of `openBackups`. A restore closes the connection for a moment, so the app must have
  * no other connection.
- * @param connection the app's open connection
- * @param reopen opens the database after a restore, and returns the connection that the app uses from then on
+ * @param database the database's path. Or the app's open connection, but then the app cannot start if it is killed
+ *   while it refuses a restored database.
+ * @param open opens the database, and returns the connection that the app uses from then on. `Backups.start` calls it, and
+ *   so does a restore. If your app cannot use the database, close the connection and throw: the restore is then undone.
  * @param options the module path that better-sqlite3 needs
  * @returns the value for the option `database`
  * @throws `configuration` if the database is in memory, or `library` is not that of the connection
  * @example
  * import { DatabaseSync } from 'node:sqlite';
- * let db = new DatabaseSync('messages.db');
- * const database = sqliteDatabase(db, () => (db = new DatabaseSync('messages.db')));
+ * let db: DatabaseSync;
+ * const database = sqliteDatabase('messages.db', () => (db = new DatabaseSync('messages.db')));
  */
 export function sqliteDatabase(
-  connection: SqliteConnection,
-  reopen: () => SqliteConnection | Promise<SqliteConnection>,
+  database: string | SqliteConnection,
+  open: () => SqliteConnection | Promise<SqliteConnection>,
   { library }: SqliteOptions = {},
 ): AppDatabase {
-  const [main] = query(connection, 'PRAGMA database_list') as { readonly file: string }[];
-  let current: SqliteConnection | undefined = connection;
-  const path = main?.file || fail('configuration', 'a database in memory cannot be backed up');
+  const path = typeof database === 'string' ? resolve(database) : pathOf(database);
   const libraryPath = library?.startsWith('file:') ? fileURLToPath(library) : library;
-  const Library = libraryPath ? loadLibrary(libraryPath, connection) : undefined;
+  let current = typeof database === 'string' ? undefined : database;
+  let Library = libraryPath && current ? loadLibrary(libraryPath, current) : undefined;
+  let opening: Promise<SqliteConnection> | undefined;
+
+  /** Opens the connection unless it is open. Concurrent calls share one. */
+  async function connect(): Promise<SqliteConnection> {
+    if (current !== undefined) return current;
+    opening ??= Promise.resolve().then(open);
+    try {
+      current = await opening;
+      return current;
+    } finally {
+      opening = undefined;
+    }
+  }
+
   return {
     path,
-    withReader: (use) => lendReader(Library ?? loadNodeSqlite(connection), path, libraryPath, use),
+    open: connect,
+    async withReader(use) {
+      const own = await connect();
+      Library ??= libraryPath ? loadLibrary(libraryPath, own) : loadNodeSqlite(own);
+      await lendReader(Library, path, libraryPath, use);
+    },
     async withConnection(use) {
-      // Try again if `reopen` has failed after a restore.
-      current ??= await reopen();
-      const lent = current;
+      const lent = current ?? (await connect());
       await use((sql) => query(lent, sql));
     },
     async whileClosed(replace) {
       current?.close();
       current = undefined;
       await replace();
-      current = await reopen();
+      await connect();
     },
   };
 }

@@ -38,7 +38,7 @@
       verify: plain('verify'),
     },
     files: {
-      ...bindAll(['stat', 'list', 'makeFolder', 'write', 'rename', 'remove'], takingPaths),
+      ...bindAll(['stat', 'list', 'makeFolder', 'write', 'setModified', 'rename', 'remove'], takingPaths),
       read: givingBytes(takingPaths(plain('read'))),
     },
   };

@@ -511,6 +511,8 @@ public class BackupAccount internal constructor(
      * @param setDatabaseKey Saves the key with which the app opens the database from now on. A restore calls it
      * inside `whileClosed`.
      * @param isDatabaseKeyElsewhere True if a new device gets that key by other means.
+     * @param otherDatabases The further databases that the app keeps open.
+     * @param syncsDevices True if the app synchronises a person's devices by itself.
      * @param headers Gives the headers of this person's login, for that server.
      */
     public suspend fun openBackups(
@@ -528,6 +530,8 @@ public class BackupAccount internal constructor(
         getDatabaseKey: (suspend () -> String)? = null,
         setDatabaseKey: (suspend (String) -> Unit)? = null,
         isDatabaseKeyElsewhere: Boolean? = null,
+        otherDatabases: List<LentDatabase>? = null,
+        syncsDevices: Boolean? = null,
         headers: suspend () -> Map<String, String>,
     ): Backups {
         val states = StateSource { it.asBackupsState() }
@@ -547,6 +551,8 @@ public class BackupAccount internal constructor(
             "getDatabaseKey" to getDatabaseKey?.let { _ -> Callback.of(getDatabaseKey) },
             "setDatabaseKey" to setDatabaseKey?.let { _ -> Callback.of(setDatabaseKey) { it.asString() } },
             "isDatabaseKeyElsewhere" to isDatabaseKeyElsewhere,
+            "otherDatabases" to otherDatabases?.map { remote.lenderOf(it) },
+            "syncsDevices" to syncsDevices,
             "onState" to states.callback,
             "headers" to Callback.of(headers),
         ) { created, _ ->

@@ -10,7 +10,15 @@ public class Backups internal constructor(
     /** It is up to date after each call. While it has collectors, it also refreshes when that is due. */
     public val state: StateFlow<BackupsState>,
 ) : SuspendCloseable {
-    /** Reads the state from the disk. It sends no request, and waits for no backup. Call it when the app starts. */
+    /**
+     * Finishes or undoes a restore that was killed while it replaced the database. Call it when the app starts,
+     * before it uses the database.
+     */
+    public suspend fun start(): BackupsState {
+        return remote.call("backups.start") { it.asBackupsState() }
+    }
+
+    /** Reads the state from the disk. It sends no request, waits for no backup, and does not use the database. */
     public suspend fun status(): BackupsState {
         return remote.call("backups.status") { it.asBackupsState() }
     }

@@ -283,6 +283,9 @@ internal fun JsonElement.asSnapshotInfo() = SnapshotInfo(
     appVersion = this["appVersion"].orNull()?.asString(),
     isCorrupt = this["isCorrupt"].orNull()?.asBoolean(),
     isReplaced = this["isReplaced"].orNull()?.asBoolean(),
+    isThisDevice = this["isThisDevice"].orNull()?.asBoolean(),
+    isProposed = this["isProposed"].orNull()?.asBoolean(),
+    isEmpty = this["isEmpty"].orNull()?.asBoolean(),
 )
 
 internal fun JsonElement.asSnapshotStatus() = SnapshotStatus.entries.first { it.value == asString() }

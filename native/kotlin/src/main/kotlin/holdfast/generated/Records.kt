@@ -348,6 +348,12 @@ public data class SnapshotInfo(
     public val isCorrupt: Boolean? = null,
     /** A restore has replaced this data. It is no device's backup. */
     public val isReplaced: Boolean? = null,
+    /** In `devices`: it is the last backup of this device. */
+    public val isThisDevice: Boolean? = null,
+    /** In `devices`: the last question of `restore` has proposed it. */
+    public val isProposed: Boolean? = null,
+    /** Its device has had no row and no file since its first backup. */
+    public val isEmpty: Boolean? = null,
 )
 
 /** Something that takes space in the storage. */

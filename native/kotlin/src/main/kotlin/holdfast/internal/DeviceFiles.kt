@@ -48,7 +48,9 @@ internal object DeviceFiles {
             "bytes" to attributes["size"],
             "changedMs" to changed.toMillis(),
             "stamp" to "${attributes["size"]} $modified $changed ${attributes["ino"]}",
-        )
+            "modifiedMs" to modified.toMillis(),
+            "inode" to attributes["ino"],
+        ).filterValues { value -> value != null }
     }
 
     fun list(folder: String): List<String> = withPath(folder) {
@@ -78,6 +80,10 @@ internal object DeviceFiles {
             val buffer = ByteBuffer.wrap(bytes)
             while (buffer.hasRemaining()) file.write(buffer, offset + buffer.position())
         }
+    }
+
+    fun setModified(path: String, timeMs: Long): Unit = withPath(path) {
+        Files.setLastModifiedTime(it, FileTime.fromMillis(timeMs))
     }
 
     fun rename(from: String, to: String): Unit = withPath(from) { Files.move(it, Paths.get(to), ATOMIC_MOVE) }

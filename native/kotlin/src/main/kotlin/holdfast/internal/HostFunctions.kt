@@ -26,6 +26,7 @@ internal fun callHostFunction(name: String, args: List<Any?>): Any {
         "makeFolder" -> DeviceFiles.makeFolder(path(0))
         "read" -> DeviceFiles.read(path(0), long(1), long(2))
         "write" -> DeviceFiles.write(path(0), long(1), bytes(2))
+        "setModified" -> DeviceFiles.setModified(path(0), long(1))
         "rename" -> DeviceFiles.rename(path(0), path(1))
         "remove" -> DeviceFiles.remove(path(0))
         else -> throw HostException("there is no function $name")

@@ -82,7 +82,8 @@ internal class Remote(
     }
 }
 
-private fun callbacksIn(args: Array<out Argument>) = args.mapNotNull { it.second as? Callback }.associateBy { it.id }
+private fun callbacksIn(args: Array<out Argument>) =
+    args.flatMap { (_, value) -> value as? List<*> ?: listOf(value) }.filterIsInstance<Callback>().associateBy { it.id }
 
 /** Carries an error out as a value, because in debug mode coroutines would throw a copy of the app's exception. */
 private suspend fun <T> inBackground(work: suspend () -> T): T =

@@ -1,0 +1,98 @@
+/** Updates the record when a restore takes effect, is undone, or is cancelled. Pure. */
+import { describeUnopenable } from './messages.ts';
+import {
+  type BackupRecord,
+  type DatabaseSwap,
+  matcherOf,
+  namesIn,
+  type RecordChange,
+  type SwapUndo,
+  withAwaited,
+  withoutAwaited,
+} from './record.ts';
+
+/**
+ * Updates the record after a restore has replaced the database. It keeps the alerts about files that the restored
+ * snapshot lacks, and forgets the others. The snapshots of those alerts stay, and the next backup raises the alerts
+ * again if needed.
+ * @param databaseStamp undefined if the app may have written to the restored database
+ */
+export function afterCommit(
+  record: BackupRecord,
+  swap: DatabaseSwap,
+  databaseStamp: string | undefined,
+  nowMs: number,
+): RecordChange {
+  const { mark, change, staysOnOffer, databaseItems = [], earlierDeletions = record.deleted.length } = swap;
+  const deleted = record.deleted.slice(earlierDeletions);
+  const isDeleted = matcherOf(deleted);
+  const awaited = { ...swap.awaited, files: swap.awaited.files.filter(({ name }) => !isDeleted(name)) };
+  const restored = new Set([...namesIn([awaited]), ...databaseItems]);
+  const losses = record.losses.map((loss) => ({
+    ...loss,
+    files: loss.files.filter(({ name }) => !restored.has(name)),
+    held: loss.needsRollback ? [] : loss.held,
+    needsRollback: false,
+  }));
+  return {
+    commit: undefined,
+    chosen: undefined,
+    problem: undefined,
+    last: undefined,
+    lastBeforeRestore: record.last?.id ?? record.lastBeforeRestore,
+    sinceMs: nowMs,
+    deleted,
+    replaced: [],
+    isNew: false,
+    otherBackup: undefined,
+    onOffer: staysOnOffer ? [awaited.snapshot] : [],
+    unreadable: [],
+    changing: [],
+    corruptSince: undefined,
+    vacuumed: undefined,
+    mark,
+    change,
+    databaseStamp,
+    restoredFrom: awaited.snapshot,
+    proposed: undefined,
+    ...withAwaited({ ...record, ...withoutAwaited(record, (name) => restored.has(name)) }, [awaited]),
+    losses: losses.filter(({ files }) => files.length > 0),
+  };
+}
+
+/**
+ * Updates the record after the person has cancelled a restore. The data now descends from a snapshot whose files it
+ * will never have, so that snapshot must stay listed as a device's backup. So must the device's own earlier backup,
+ * which the person may have wanted to keep. Vanished files go back to their alert instead.
+ */
+export function afterCancel(record: BackupRecord): RecordChange {
+  const { awaited, losses, deleted, onOffer, lastBeforeRestore } = record;
+  const open = awaited.filter(
+    ({ hasEnded, snapshot }) => !hasEnded && !losses.some((loss) => loss.snapshot === snapshot),
+  );
+  const offered = open.map(({ snapshot }) => snapshot);
+  if (offered.length > 0 && lastBeforeRestore !== undefined) offered.push(lastBeforeRestore);
+  return {
+    chosen: undefined,
+    problem: undefined,
+    awaited: awaited.filter(({ hasEnded }) => hasEnded),
+    deleted: [...deleted, ...namesIn(open)],
+    onOffer: [...onOffer, ...offered],
+  };
+}
+
+/** Updates the record after the old databases have come back, because the app could not open the restored ones. */
+export function afterUndo(
+  { source, deleted }: BackupRecord,
+  swap: DatabaseSwap,
+  undo: SwapUndo,
+): RecordChange {
+  const message = describeUnopenable(source, undo.stamp !== swap.stamp);
+  return {
+    commit: undefined,
+    chosen: undefined,
+    source: undefined,
+    deleted: deleted.slice(0, swap.earlierDeletions),
+    problem: { code: 'store-unavailable', message, detail: undo.detail },
+  };
+}
