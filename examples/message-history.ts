@@ -120,6 +120,7 @@ function show(): void {
 }
 
 try {
+  await backups.start();
   if (command === 'say') say();
   else if (command === 'show') show();
   else if (command === 'backup') await unlock().then(backUp);
@@ -128,4 +129,5 @@ try {
   else throw new Error('Expected say, show, backup, restore or answer');
 } finally {
   input.close();
+  connection?.close();
 }
