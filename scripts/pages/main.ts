@@ -3,7 +3,7 @@
  * SHA-256.
  */
 import { createHash } from 'node:crypto';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { buildFleetPage, buildVerifyPage } from './build.ts';
@@ -16,5 +16,7 @@ const [name, build] = positionals.includes('fleet')
 const out = values.out ?? join(PROJECT, 'share', `${name}.html`);
 const page = build(PROJECT);
 mkdirSync(dirname(out), { recursive: true });
-writeFileSync(out, page);
+// Another command may be reading the page.
+writeFileSync(`${out}.${process.pid}`, page);
+renameSync(`${out}.${process.pid}`, out);
 process.stdout.write(`${createHash('sha256').update(page).digest('hex')}\n`);

@@ -162,11 +162,7 @@ function authoritiesOf({ nodesAuthorityFile, witness }: OperatorConfig): string 
 
 function pageIn(file: string): Uint8Array {
   if (existsSync(file)) return new Uint8Array(readFileSync(file));
-  return fail(
-    'configuration',
-    'the page that verifies in a browser is not built: run "npm run verify-page"',
-    { file },
-  );
+  return fail('configuration', 'the page that verifies in a browser is missing: check --page', { file });
 }
 
 /** Asks all nodes for their certificates. Leaves out nodes that do not answer, with a note. */

@@ -49,6 +49,8 @@ export class FleetMonitor {
   readonly measurements = new Map<string, string>();
   readonly #options: MonitorOptions;
   readonly #metrics = new MetricSamples();
+  /** Each date as a node last showed it. Dates pass during an outage too. */
+  readonly #endings = new Map<string, Expiry>();
   #overview: Overview | undefined;
 
   constructor(options: MonitorOptions) {
@@ -79,10 +81,18 @@ export class FleetMonitor {
       takenMs,
       nodes: seen.map(({ node }) => node),
       ...keys,
-      endings: [...keys.endings, ...tls.flat()],
+      endings: this.#withEarlierEndings([...keys.endings, ...tls.flat()], takenMs),
       samples: this.#metrics.samples,
       countedSinceMs: Math.min(this.#metrics.sinceMs, takenMs),
     };
+  }
+
+  #withEarlierEndings(shown: readonly Expiry[], nowMs: number): readonly Expiry[] {
+    const idOf = ({ what, node }: Expiry) => `${what} ${node}`;
+    const ids = shown.map(idOf);
+    const earlier = [...this.#endings].flatMap(([id, ending]) => (ids.includes(id) ? [] : ending));
+    for (const ending of shown) this.#endings.set(idOf(ending), { ...ending, lastSeenMs: nowMs });
+    return [...shown, ...earlier];
   }
 
   async #pollNode({ name, region, operator, url }: EntryNode): Promise<NodeReport> {

@@ -38,6 +38,8 @@ export interface Expiry {
   readonly atMs: number;
   /** The total length of a certificate's validity. */
   readonly lifeMs?: number | undefined;
+  /** When a node last showed it. Set only if none does now. */
+  readonly lastSeenMs?: number;
 }
 
 /** Numbers of the whole fleet for ten minutes. */

@@ -2,26 +2,42 @@
 
 import { badge, card, disclosure, element, table, verdict } from '#platform/web-ui';
 import type { NodeOverview, Overview } from '../status-page/overview.ts';
-import { type Assessment, assess, daysUntil, expiryName, isVoting } from './health.ts';
+import { type Assessment, assess, daysUntil, expiryName, isOutdated, isVoting } from './health.ts';
+
+const clockTime = (ms: number): string => new Date(ms).toLocaleTimeString();
+
+/** Marks what an element stands for, so that update.ts keeps it while others come and go. */
+function keyed(key: string, made: HTMLElement): HTMLElement {
+  made.dataset['key'] = key;
+  return made;
+}
 
 export function statusElements(overview: Overview, nowMs: number): readonly HTMLElement[] {
   const assessment = assess(overview, nowMs);
   const { tone, title, message } = assessment;
-  return [verdict(tone, title, element('p', {}, message)), ...alertsCard(assessment), nodesCard(overview)];
+  const asOf = isOutdated(overview, nowMs) ? `, as of ${clockTime(overview.takenMs)}` : '';
+  return [
+    verdict(tone, title, element('p', {}, message)),
+    ...alertsCard(assessment, asOf),
+    nodesCard(overview, asOf),
+  ];
 }
 
-function alertsCard({ matters }: Assessment): readonly HTMLElement[] {
+/** @param asOf ends the title if the data is outdated, and is empty otherwise */
+function alertsCard({ matters }: Assessment, asOf: string): readonly HTMLElement[] {
   if (matters.length === 0) return [];
-  const items = matters.map(({ tone, message, next }) => {
-    const item = disclosure(tone, message, next);
+  const items = matters.map(({ tone, message, next, detail }) => {
+    const details = detail ? [element('p', { class: 'muted small' }, detail)] : [];
+    const item = disclosure(tone, message, element('p', {}, next), ...details);
     // Expand the details, so that an operator on call sees the next step without a click.
     item.querySelector('details')?.setAttribute('open', '');
-    return item;
+    // Leave out measurements, such as a clock's offset, which differ with each poll.
+    return keyed(message.replace(/ [\d.,]+\b/g, ''), item);
   });
-  return [card('What needs attention', element('ul', { class: 'checks' }, ...items))];
+  return [keyed('alerts', card(`What needs attention${asOf}`, element('ul', { class: 'checks' }, ...items)))];
 }
 
-function nodesCard({ nodes }: Overview): HTMLElement {
+function nodesCard({ nodes }: Overview, asOf: string): HTMLElement {
   const columns = [
     { title: 'Node' },
     { title: 'State' },
@@ -33,13 +49,13 @@ function nodesCard({ nodes }: Overview): HTMLElement {
   const number = (value: number | undefined) => value?.toLocaleString('en') ?? '-';
   const rows = nodes.map((node) => [
     node.name,
-    stateOf(node),
+    asOf === '' ? stateOf(node) : badge('warn', 'unknown now'),
     node.region,
     number(node.waiting),
     number(node.slots),
     node.hasRoom === undefined ? '-' : node.hasRoom ? 'yes' : 'no, full',
   ]);
-  return card('Nodes', table('Nodes', columns, rows));
+  return keyed('nodes', card(`Nodes${asOf}`, table('Nodes', columns, rows)));
 }
 
 function stateOf(node: NodeOverview): HTMLElement {
@@ -52,16 +68,25 @@ function stateOf(node: NodeOverview): HTMLElement {
   );
 }
 
-export function expiryCard({ endings }: Overview, nowMs: number): HTMLElement {
+export function expiryCard({ endings, nodes }: Overview, nowMs: number): HTMLElement {
   const rows = endings
     .toSorted((ending, other) => ending.atMs - other.atMs)
     .map((ending) => [
       expiryName(ending),
       `${daysUntil(ending, nowMs)}`,
-      new Date(ending.atMs).toLocaleDateString(undefined, { dateStyle: 'medium' }),
+      new Date(ending.atMs).toLocaleDateString(undefined, { dateStyle: 'medium' }) +
+        (ending.lastSeenMs === undefined
+          ? ''
+          : ` (last seen ${new Date(ending.lastSeenMs).toLocaleString()})`),
     ]);
+  const columns = [{ title: 'What' }, { title: 'Days left', number: true }, { title: 'Ends' }];
+  const unseen = nodes
+    .filter(({ name }) => !endings.some(({ node }) => node === name))
+    .map(({ name }) => name);
+  const note = `The dates come from the nodes. Since this page was started, none came from ${unseen.join(', ')}.`;
   return card(
     'Expiry dates',
-    table('Expiry dates', [{ title: 'What' }, { title: 'Days left', number: true }, { title: 'Ends' }], rows),
+    ...(rows.length === 0 ? [] : [table('Expiry dates', columns, rows)]),
+    ...(unseen.length === 0 ? [] : [element('p', { class: 'muted' }, note)]),
   );
 }

@@ -18,6 +18,8 @@ export interface Alert {
   readonly message: string;
   /** The next step for the operator. */
   readonly next: string;
+  /** The technical cause, which may differ with each poll. */
+  readonly detail?: string | undefined;
 }
 
 export interface Assessment {
@@ -27,26 +29,15 @@ export interface Assessment {
   readonly matters: readonly Alert[];
 }
 
+export const isOutdated = ({ takenMs }: Overview, nowMs: number): boolean => nowMs - takenMs > OLD_MS;
+
 export function assess(overview: Overview, nowMs: number): Assessment {
   const { nodes, quorum, takenMs } = overview;
-  const matters = [
-    ...nodes.flatMap(nodeAlerts),
-    ...troubleAlerts(nodes),
-    ...(overview.keysFault === undefined
-      ? []
-      : [
-          {
-            tone: 'bad',
-            message: `New devices may refuse the fleet's keys. ${overview.keysFault}`,
-            next: REMEDIES['bundle-old'],
-          } as const,
-        ]),
-    ...overview.endings.flatMap((ending) => expiryAlerts(ending, nowMs)),
-  ].toSorted((alert, other) => RANK.indexOf(alert.tone) - RANK.indexOf(other.tone));
+  const matters = alertsOf(overview, nowMs);
   const voting = nodes.filter(isVoting).length;
   const spare = voting - quorum;
   const voters = `${voting} of ${nodes.length} nodes vote, and ${quorum} must.`;
-  if (nowMs - takenMs > OLD_MS) {
+  if (isOutdated(overview, nowMs)) {
     const message = `The last numbers are from ${new Date(takenMs).toLocaleTimeString()}. Check that "holdfast operator page" runs, and check your connection.`;
     return { tone: 'warn', title: 'No current data', message, matters };
   }
@@ -54,14 +45,14 @@ export function assess(overview: Overview, nowMs: number): Assessment {
     return {
       tone: 'bad',
       title: 'The fleet does not work',
-      message: `${voters} Nobody can make or restore a backup.`,
+      message: `${voters} Nobody can unlock on a new device, or set up or change a key. Devices that are set up still back up, and those that have their key still restore.`,
       matters,
     };
   if (spare === 0 && nodes.length > quorum)
     return {
       tone: 'warn',
       title: 'The fleet works, with none to spare',
-      message: `${voters} If one more fails, nobody can restore a backup.`,
+      message: `${voters} If one more fails, nobody can unlock on a new device.`,
       matters,
     };
   if (matters.some(({ tone }) => tone !== 'info'))
@@ -70,6 +61,43 @@ export function assess(overview: Overview, nowMs: number): Assessment {
 }
 
 const RANK: readonly Tone[] = ['bad', 'warn', 'info'];
+
+function alertsOf({ nodes, quorum, keysFault, endings }: Overview, nowMs: number): readonly Alert[] {
+  const silent = nodes.filter((node) => node.silent !== undefined).map(({ name }) => name);
+  const lacksQuorum = nodes.length - silent.length < quorum;
+  const renewals = [
+    // If no node answers, nothing is known about the keys.
+    ...(keysFault === undefined || silent.length === nodes.length ? [] : [keysAlert(keysFault)]),
+    ...endings.flatMap((ending) => expiryAlerts(ending, nowMs)),
+  ];
+  const afterOutage = (alert: Alert): Alert => ({
+    ...alert,
+    next: `First bring the nodes back. ${alert.next}`,
+  });
+  return [
+    ...(lacksQuorum ? [outageAlert(silent, nodes.length)] : []),
+    ...nodes.flatMap((node) => nodeAlerts(node, lacksQuorum)),
+    ...troubleAlerts(nodes),
+    ...(lacksQuorum ? renewals.map(afterOutage) : renewals),
+  ].toSorted((alert, other) => RANK.indexOf(alert.tone) - RANK.indexOf(other.tone));
+}
+
+const keysAlert = (fault: string): Alert => ({
+  tone: 'bad',
+  message: `New devices may refuse the fleet's keys. ${fault}`,
+  next: REMEDIES['bundle-old'],
+});
+
+/** A spare takes over only with the help of a quorum. Without one, lost tokens need a snapshot. */
+function outageAlert(silent: readonly string[], nodes: number): Alert {
+  const next = `Start and unlock the nodes that are down. If all their tokens are lost for good, restore a snapshot: "holdfast deploy restore SNAPSHOT --dead ${silent.join(' ')}". "holdfast snapshots list" names the snapshots.`;
+  if (silent.length < nodes) return { tone: 'bad', message: 'Too few nodes answer.', next };
+  return {
+    tone: 'bad',
+    message: 'No node answers.',
+    next: `Check first that this page's own host has a network. ${next}`,
+  };
+}
 
 export const isVoting = ({ ready, membership }: NodeOverview): boolean => ready && membership === 'voting';
 
@@ -105,7 +133,14 @@ const STATES = {
   'catching-up': ['info', 'catches up.'],
 } as const;
 
-function nodeAlerts(node: NodeOverview): readonly Alert[] {
+/** The advice in place of remedies that need a quorum of other nodes. */
+const WITHOUT_QUORUM: Partial<Record<keyof typeof STATES, string>> = {
+  'node-silent':
+    'Check its host, its log and the network. Start it again, unless the log ends with "pin-refused".',
+  quarantined: 'First bring the other nodes back, because it cannot leave quarantine without them.',
+};
+
+function nodeAlerts(node: NodeOverview, lacksQuorum: boolean): readonly Alert[] {
   const problem = stateProblem(node);
   if (problem === undefined) return [];
   const [tone, message] = STATES[problem];
@@ -114,8 +149,9 @@ function nodeAlerts(node: NodeOverview): readonly Alert[] {
     'metrics-unreadable': node.metricsFault,
     'catching-up': `${node.behind} changes to go`,
   };
-  const detail = details[problem] ? ` (${details[problem]})` : '';
-  return [{ tone, message: `${node.name} ${message}`, next: `${REMEDIES[problem]}${detail}` }];
+  const remedy = (lacksQuorum && WITHOUT_QUORUM[problem]) || REMEDIES[problem];
+  const next = remedy.replaceAll(/\bNODE\b/g, node.name);
+  return [{ tone, message: `${node.name} ${message}`, next, detail: details[problem] }];
 }
 
 const EXPIRY_NAMES: Readonly<Record<Expiry['what'], string>> = {

@@ -5,6 +5,7 @@
 import uPlot from 'uplot';
 import { element } from '#platform/web-ui';
 import type { Overview, Sample } from '../status-page/overview.ts';
+import { updateText } from './update.ts';
 
 type Key = Exclude<keyof Sample, 'atMs'>;
 
@@ -41,12 +42,13 @@ const STEP_SECONDS = 600;
 
 /**
  * Makes the plots.
- * @returns a card for each plot, and `draw`. Call `draw` when the cards are in the page, and again when size
- *   or colours change.
+ * @returns a card for each plot, `draw` and `clear`. Call `draw` when the cards are in the page, and with new
+ *   numbers. Call `clear` before it if size or colours have changed.
  */
 export function makePlots(): {
   readonly cards: readonly HTMLElement[];
   readonly draw: (overview: Overview) => void;
+  readonly clear: () => void;
 } {
   const containers = PLOTS.map(({ title }) => ({
     title,
@@ -60,14 +62,22 @@ export function makePlots(): {
   const draw = ({ samples, takenMs, countedSinceMs = 0 }: Overview): void => {
     const isPart = takenMs - countedSinceMs < 1000 * HOUR_SECONDS;
     const span = isPart ? `Since ${timesOf([countedSinceMs / 1000], 0)}` : 'Last hour';
-    for (const plot of plots) plot.destroy();
     plots = containers.map(({ place: container, caption }, i) => {
       const lines = PLOTS[i]?.lines ?? [];
-      caption.textContent = `${span}: ${lines.map((line) => lastHour(line, samples)).join(', ')}.`;
-      return plotOf(lines, samples, container);
+      updateText(caption, `${span}: ${lines.map((line) => lastHour(line, samples)).join(', ')}.`);
+      const plot = plots[i] ?? plotOf(lines, container);
+      plot.setData([
+        samples.map(({ atMs }) => atMs / 1000),
+        ...lines.map(({ key }) => samples.map((sample) => sample[key])),
+      ]);
+      return plot;
     });
   };
-  return { cards, draw };
+  const clear = (): void => {
+    for (const plot of plots) plot.destroy();
+    plots = [];
+  };
+  return { cards, draw, clear };
 }
 
 /** Describes a plot for people who cannot see it. */
@@ -87,15 +97,13 @@ function timesOf(ticks: readonly number[], stepSeconds: number): string[] {
 }
 
 /** Returns the range of the time axis, from the first sample to the last. A single sample is centred. */
-function timeRange(samples: readonly Sample[]): [number, number] {
-  const [first, last] = [samples[0], samples.at(-1)].map((sample) => (sample?.atMs ?? Date.now()) / 1000) as [
-    number,
-    number,
-  ];
+function timeRange(seconds: ArrayLike<number>): [number, number] {
+  const first = seconds[0] ?? Date.now() / 1000;
+  const last = seconds[seconds.length - 1] ?? first;
   return first < last ? [first, last] : [last - STEP_SECONDS, last + STEP_SECONDS];
 }
 
-function plotOf(lines: readonly Line[], samples: readonly Sample[], container: HTMLElement): uPlot {
+function plotOf(lines: readonly Line[], container: HTMLElement): uPlot {
   const colour = (name: string) => getComputedStyle(probe(name, container)).color;
   const axis = {
     stroke: colour('--muted'),
@@ -103,10 +111,6 @@ function plotOf(lines: readonly Line[], samples: readonly Sample[], container: H
     ticks: { show: false },
     font: '12px Inter, system-ui',
   };
-  const data = [
-    samples.map(({ atMs }) => atMs / 1000),
-    ...lines.map(({ key }) => samples.map((sample) => sample[key])),
-  ] as uPlot.AlignedData;
   return new uPlot(
     {
       width: container.clientWidth,
@@ -116,7 +120,7 @@ function plotOf(lines: readonly Line[], samples: readonly Sample[], container: H
       // Leave room for the last label of the time axis.
       padding: [8, 28, 0, 0],
       scales: {
-        x: { range: timeRange(samples) },
+        x: { range: ({ data: [times] }) => timeRange(times) },
         y: { range: (_, __, max) => [0, Math.max(4, max * 1.1)] },
       },
       axes: [
@@ -135,11 +139,11 @@ function plotOf(lines: readonly Line[], samples: readonly Sample[], container: H
           stroke: colour(name),
           width: 2,
           ...(dash && { dash }),
-          points: { show: samples.length < 6 },
+          points: { show: ({ data: [times] }: uPlot) => times.length < 6 },
         })),
       ],
     },
-    data,
+    [[], ...lines.map(() => [])],
     container,
   );
 }

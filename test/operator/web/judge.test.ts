@@ -103,7 +103,7 @@ describe("the fleet page's verdict:", () => {
 
   test('the advice for a quarantined node is to resynchronise it, because readmitting it would cost users guesses', () => {
     const [alert] = assess(ill(1, { membership: 'quarantined', ready: false }), NOW_MS).matters;
-    expect(alert?.next).toBe(REMEDIES.quarantined);
+    expect(alert?.next).toBe(REMEDIES.quarantined.replace('NODE', 'node-1'));
     expect(alert?.next).toMatch(/resynchronise/);
     expect(alert?.next).not.toMatch(/readmit|new fleet/);
   });

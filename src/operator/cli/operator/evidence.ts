@@ -11,11 +11,9 @@ import { systemClock } from '#protocol/base';
 import { type Listed, UNSIGNED } from '#transparency/evidence';
 import { readOperatorConfig } from '../../config.ts';
 import { publishEvidence } from '../../evidence/publish.ts';
-import { PROJECT, TRANSPARENCY_FILES } from '../../local/layout.ts';
+import { TRANSPARENCY_FILES } from '../../local/layout.ts';
 import { folderOption } from '../dev/options.ts';
-
-/** The verification page, which `npm run verify-page` builds and releases include. */
-const VERIFY_PAGE = join(PROJECT, 'share/verify.html');
+import { ensurePage, pageFile } from './built-pages.ts';
 
 interface Options {
   readonly publish: string;
@@ -39,7 +37,7 @@ export function evidence(): Command {
     .option('--config <file>', "the operator's configuration (docs/reference/operator-configuration.md)")
     .addOption(folderOption())
     .option('--files <files...>', 'files that the entry names and the configuration does not')
-    .option('--page <file>', 'the page that verifies in a browser', VERIFY_PAGE)
+    .option('--page <file>', 'the page that verifies in a browser', pageFile('verify'))
     .option(
       '--unsigned',
       "publish without the operator's key, as anybody can: the pages say so, and verifiers cannot tell who published",
@@ -68,7 +66,7 @@ async function run({ publish, dir, config: file, files = [], page, unsigned, jso
   useSoftHsmBeside(config.token.pinFile);
   const { listed, added, notice } = await publishEvidence(folder, {
     config,
-    pageFile: page,
+    pageFile: ensurePage('verify', page),
     moreFiles: files,
     nowMs: systemClock(),
     say,
@@ -84,7 +82,7 @@ async function run({ publish, dir, config: file, files = [], page, unsigned, jso
 export async function renewEvidence(folder: string, file: string): Promise<void> {
   const { listed, added } = await publishEvidence(resolve(folder), {
     config: readOperatorConfig(file),
-    pageFile: VERIFY_PAGE,
+    pageFile: ensurePage('verify'),
     moreFiles: [],
     nowMs: systemClock(),
     say,

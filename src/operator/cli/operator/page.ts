@@ -5,7 +5,6 @@
 
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
 import type { Address } from '#platform/http';
@@ -14,12 +13,10 @@ import { readJsonLine, readText, spkiDigest } from '#platform/system';
 import { fail } from '#protocol/base';
 import { parseEntry } from '#protocol/fleet';
 import { FLEET_FILES } from '../../ceremony/steps/development-files.ts';
-import { PROJECT, requireLayout, TRANSPARENCY_FILES } from '../../local/layout.ts';
+import { requireLayout, TRANSPARENCY_FILES } from '../../local/layout.ts';
 import { folderOption } from '../dev/options.ts';
+import { ensurePage, pageFile } from './built-pages.ts';
 import { selectFleet } from './select-fleet.ts';
-
-/** The status page, which `npm run fleet-page` builds and releases include. */
-const PAGE = join(PROJECT, 'share/fleet.html');
 
 interface Options {
   readonly dir: string;
@@ -58,7 +55,7 @@ export function page(): Command {
     .option('--tls-key <file>', 'PEM: its key')
     .option('--clients <files...>', 'PEM: TLS certificates of the operators who may see the page')
     .option('--listen <host:port>', 'where to listen', parseAddress, { host: '127.0.0.1', port: 9470 })
-    .option('--page <file>', 'the page itself', PAGE)
+    .option('--page <file>', 'the page itself', pageFile('fleet'))
     .addOption(folderOption())
     .action(run)
     .addHelpText(
@@ -88,11 +85,6 @@ async function run(options: Options): Promise<void> {
   } = withDevelopment(options);
   if (entry === undefined || tlsCertificate === undefined || tlsKey === undefined || clients === undefined)
     return fail('configuration', 'expected --entry with --tls-certificate, --tls-key and --clients');
-  if (!existsSync(file))
-    fail(
-      'configuration',
-      `there is no page at ${file}: build it with "npm run fleet-page", or run a release`,
-    );
   // The server is imported on demand, because no other command of the operator needs it.
   const { startStatusPage } = await import('../../status-page/serve.ts');
   const server = await startStatusPage({
@@ -100,7 +92,7 @@ async function run(options: Options): Promise<void> {
     metrics,
     root: root && readJsonLine(root, '--root'),
     authority: authority === undefined ? undefined : readText(authority, { key: '--authority' }),
-    page: readFileSync(file, 'utf8'),
+    page: readText(ensurePage('fleet', file), { key: '--page' }),
     tls: { tlsCertificateFile: tlsCertificate, tlsKeyFile: tlsKey },
     clients: clients.map((client) => spkiDigest(new X509Certificate(readText(client, { key: '--clients' })))),
     address,
