@@ -3,9 +3,9 @@
 import { fromUtf8, HoldfastError, sentence } from '#protocol/base';
 import type { EntryNode, FleetEntry } from '#protocol/fleet';
 import { type Finding, finding } from '../audit/report.ts';
-import { auditPublication, type VerifiedKeys } from '../evidence/audit.ts';
+import { auditPublication, isPublication, type VerifiedKeys } from '../evidence/audit.ts';
 import { auditFiles } from '../evidence/named-files.ts';
-import { ABOUT_FILE, LIST_FILE, LIST_NOTE_FILE, parseAbout } from '../evidence/publication.ts';
+import { ABOUT_FILE, parseAbout } from '../evidence/publication.ts';
 import type { FoundBundle } from './find-bundle.ts';
 
 /**
@@ -32,13 +32,7 @@ export function auditEvidence(
 ): readonly Finding[] {
   if (files === undefined) return findings;
   const named = certain === undefined ? [] : auditFiles(certain.entry, evidenceFilesIn(files));
-  if (!files.has(LIST_FILE)) {
-    // A folder that somebody put together by hand has no checksum list, but a publication must have one.
-    const isPublication = files.has(ABOUT_FILE) || files.has(LIST_NOTE_FILE);
-    if (!isPublication) return [...findings, ...named];
-    const message = 'Is missing, so the other files of this publication cannot be checked.';
-    return [...findings, finding(`file ${LIST_FILE}`, 'unknown', message), ...named];
-  }
+  if (!isPublication(files)) return [...findings, ...named];
   return [
     ...findings,
     ...auditPublication(files, certain),

@@ -25,6 +25,10 @@ import { isLeftover } from './resaved.ts';
 
 export type VerifiedKeys = Pick<Trusted, 'bundle' | 'entry' | 'roots'>;
 
+/** Tells published evidence from a folder that somebody put together by hand, which needs no checksum list. */
+export const isPublication = (files: Files): boolean =>
+  [LIST_FILE, LIST_NOTE_FILE, ABOUT_FILE].some((path) => files.has(path));
+
 /**
  * Audits published evidence. It compares every file with the list, and the files that follow from the bundle
  * with the bundle.
@@ -38,8 +42,10 @@ export type VerifiedKeys = Pick<Trusted, 'bundle' | 'entry' | 'roots'>;
  */
 export function auditPublication(files: Files, verified: VerifiedKeys | undefined): readonly Finding[] {
   const list = files.get(LIST_FILE);
-  if (list === undefined)
-    return [finding('files', 'unknown', `There is no list of files (${LIST_FILE}) to compare with.`)];
+  if (list === undefined) {
+    const message = 'Is missing, so the other files of this publication cannot be checked.';
+    return [finding(`file ${LIST_FILE}`, 'unknown', message)];
+  }
   const wrong = [
     ...orErrorFinding(`file ${LIST_FILE}`, () => compareWithList(parseList(fromUtf8(list)), files)),
     ...(verified === undefined

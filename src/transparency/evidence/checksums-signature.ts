@@ -51,7 +51,7 @@ export function auditListNote(files: Files, about: About | undefined, operator: 
     return finding(
       'list',
       'unknown',
-      'The operator signed the list of files when this was published, but the signature is missing.',
+      `The operator signed the list of files when this was published, but the file with that signature, ${LIST_NOTE_FILE}, is missing.`,
       evidence,
     );
   if (note === undefined)

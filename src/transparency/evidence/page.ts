@@ -21,8 +21,10 @@ export const EVIDENCE_STYLE = `
 .page { gap: var(--space-4); width: min(100%, 56rem); padding-block-start: var(--space-4); }
 .page > h2 { margin-block-start: var(--space-5); }
 table { display: block; overflow-x: auto; }
-tbody th { color: var(--muted); font-weight: 400; white-space: normal; }
+th { white-space: normal; }
+tbody th { color: var(--muted); font-weight: 400; }
 .notice { display: block; }
+@media (max-width: 18em) { h1 { font-size: 1rem; } }
 .bad { color: var(--bad); font-weight: 600; }
 `;
 
@@ -36,6 +38,9 @@ function summaryOf({ entry, root, derived, changes }: Publication): Markup {
       : markup`<a href="#changes">Fleets or keys, as listed below.</a>`;
   return markup`<section class="card">
 <h2>Summary</h2>
+<p>The vault's operator wrote this page, so do not take its word for it.</p>
+<p><a class="button primary" href="${PAGE_FILE}">Check it in your browser</a></p>
+<p>Or check each claim yourself with one command, below and in <a href="VERIFY.txt">VERIFY.txt</a>.</p>
 <dl class="facts">
 ${lines(inUse, ({ fleet, nodes, state }) => markup`<dt>Fleet ${fleet.id.slice(0, 8)}, ${state}</dt><dd>${describeSpread(nodes, fleet.threshold)}</dd>`)}
 <dt>Witnessed by</dt><dd>${outside.map(({ vkey }) => vkey.name).join(', ')}</dd>
@@ -43,8 +48,6 @@ ${lines(inUse, ({ fleet, nodes, state }) => markup`<dt>Fleet ${fleet.id.slice(0,
 <dt>Valid until</dt><dd>${isoTime(entry.validUntil)}</dd>
 <dt>What changed</dt><dd>${changed}</dd>
 </dl>
-<p>The vault's operator wrote this page. <a href="${PAGE_FILE}">Check it in your browser</a>, or check each claim yourself with one
-command, below and in <a href="VERIFY.txt">VERIFY.txt</a>.</p>
 </section>`;
 }
 

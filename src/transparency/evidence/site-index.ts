@@ -85,7 +85,7 @@ ${notice ? warning(notice.text) : ''}
 <section class="card">
 <p>Here is who vouches for the keys of a backup vault. The newest publication is
 <a href="${newest(publications).folder}/index.html">entry ${newest(publications).sequence}</a>, of ${newest(publications).published}.</p>
-<p><a href="${newest(publications).folder}/${PAGE_FILE}">Check it in your browser</a>.</p>
+<p><a class="button primary" href="${newest(publications).folder}/${PAGE_FILE}">Check it in your browser</a></p>
 </section>
 <p>Each change, and each new cosignature, is published here, so that anybody can check it.
 What was published is never changed; each publication names the digest of the one before. <a href="feed.xml">Follow the feed</a>, and keep the

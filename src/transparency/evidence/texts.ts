@@ -4,7 +4,7 @@ import type { FleetEntry } from '#protocol/fleet';
 import { describeSoftwareTokens, hasDevelopmentFleet } from '../audit/software-tokens.ts';
 
 const DEVELOPMENT =
-  'THIS IS A DEVELOPMENT FLEET. Its tokens are simulated and protect nothing: anyone with access to the machine has every key. It is published so that publishing can be tried. Do not trust it with a backup.';
+  'THIS IS A DEVELOPMENT FLEET. It keeps its keys in software, which protects nothing: anyone with access to the machine has every key. It is published so that publishing can be tried. Do not trust it with a backup.';
 
 /** A warning about a fleet's simulated or software tokens, which readers see first. */
 export interface TokenNotice {

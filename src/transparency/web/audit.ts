@@ -9,8 +9,7 @@ import { auditCurrent, auditGiven, logAddressIn } from '../audit/current.ts';
 import { type LogSource, readLeaves } from '../audit/log-source.ts';
 import { type Finding, finding, type Result } from '../audit/report.ts';
 import { hasDevelopmentFleet } from '../audit/software-tokens.ts';
-import { auditPublication } from '../evidence/audit.ts';
-import { LIST_FILE } from '../evidence/publication.ts';
+import { auditPublication, isPublication, type VerifiedKeys } from '../evidence/audit.ts';
 import { isUnreachable, NEED_MEMORY } from './sentences.ts';
 import { type Found, fetchFrom, readText, sourceAt } from './source.ts';
 
@@ -52,6 +51,9 @@ export async function runAudit({
     bundle === undefined ? await fetchFrom(address) : { bundle, files: new Map(), findings: [] };
   const anchor = anchorFor(found, rootFile, root);
   if (anchor === undefined) {
+    const ofFiles = auditFiles(found, undefined);
+    // The root may be among the files that are missing or changed. Then the address is not at fault.
+    if (ofFiles.some(({ result }) => result !== 'good')) return { findings: ofFiles, borrowed: false };
     const message =
       root === undefined
         ? 'This address does not say who may vouch for the vault. Use the address of its published evidence. Or press "Check something else", and add root.json under "More choices".'
@@ -65,9 +67,8 @@ export async function runAudit({
   const now = await auditCurrent(given, { ...options, fetchText: readText, random: systemRandom, log });
   const { trusted } = now.current;
   const findings = [
-    ...found.findings,
     ...now.current.findings.filter(({ name }) => !NEED_MEMORY.includes(name)),
-    ...(found.files.has(LIST_FILE) ? auditPublication(found.files, given.trusted) : []),
+    ...auditFiles(found, given.trusted),
   ];
   if (trusted === undefined) return { findings, borrowed: anchor.borrowed };
   const { entry, seenAfter } = trusted;
@@ -82,6 +83,18 @@ export async function runAudit({
     root: rootDigest(anchor.text),
     borrowed: anchor.borrowed,
   };
+}
+
+function auditFiles(
+  { files, findings, unfetched = [] }: Found,
+  verified: VerifiedKeys | undefined,
+): readonly Finding[] {
+  const all = [...findings, ...(isPublication(files) ? auditPublication(files, verified) : [])];
+  return all.map((found) => {
+    const path = found.name.replace(/^file /, '/');
+    const isUnfetched = found.result === 'unknown' && unfetched.some((other) => `/${other}`.endsWith(path));
+    return isUnfetched ? { ...found, message: 'Is missing, or the server did not send it.' } : found;
+  });
 }
 
 /**

@@ -13,7 +13,8 @@ import { type AuditInput, runAudit } from './audit.ts';
 import { parseLink } from './link.ts';
 import { readQrCode } from './qr-code.ts';
 import { reportElements } from './report.ts';
-import type { Compared } from './verdict.ts';
+import { MissingFile } from './source.ts';
+import { type Compared, IF_INCOMPLETE } from './verdict.ts';
 
 const byId = (id: string): HTMLInputElement => document.getElementById(id) as HTMLInputElement;
 const textOf = (id: string): Promise<string> | undefined => byId(id).files?.[0]?.text();
@@ -22,6 +23,8 @@ const textOf = (id: string): Promise<string> | undefined => byId(id).files?.[0]?
  * The number of the latest request. Only that request may show a result, because an earlier one can finish later.
  */
 let latest = 0;
+/** The address or link that last had a vault's keys. A wrong address leads back to it. */
+let lastFound: string | undefined;
 
 async function check(input: AuditInput): Promise<void> {
   latest += 1;
@@ -37,7 +40,9 @@ async function check(input: AuditInput): Promise<void> {
     element('progress', { 'aria-label': 'Asking the vault' }),
   );
   try {
+    const typed = byId('address').value;
     const audit = await runAudit(input);
+    if (input.bundle === undefined) lastFound = typed;
     const again = button('Check something else', '', showForm);
     const onAllowSimulated = () => {
       byId('simulated').checked = true;
@@ -58,12 +63,24 @@ async function check(input: AuditInput): Promise<void> {
     render('not yet');
   } catch (error) {
     // Fail closed: show any exception as an unknown outcome, never as a good one.
-    const failed = verdict('warn', 'There is nothing to check here', element('p', {}, reason(error)));
+    const failed = explainFailure(error);
     failed.id = 'outcome';
     failed.tabIndex = -1;
     failed.dataset['outcome'] = 'unknown';
-    show(failed);
+    if (mine === latest) byId('form').hidden = false;
+    show(failed, ...wayBack());
   }
+}
+
+/** Offers the address that worked before, which the person has overwritten in the form. */
+function wayBack(): HTMLElement[] {
+  const address = lastFound;
+  if (address === undefined || address === byId('address').value) return [];
+  const goBack = () => {
+    byId('address').value = address;
+    void submit();
+  };
+  return [element('div', { class: 'row' }, button('Back to the vault that you checked before', '', goBack))];
 }
 
 function showForm(): void {
@@ -71,9 +88,30 @@ function showForm(): void {
   byId('address').focus();
 }
 
-function reason(error: unknown): string {
+function explainFailure(error: unknown): HTMLElement {
+  const paragraphs = (...texts: readonly string[]) =>
+    texts.map((text) => element('p', {}, escapeInvisible(text)));
+  if (error instanceof MissingFile) {
+    const missing = `The file ${error.path} is missing, or the server did not send it.`;
+    return verdict('warn', 'The check could not finish', ...paragraphs(missing, IF_INCOMPLETE));
+  }
+  if (error instanceof HoldfastError) {
+    const damaged = `What is published here is damaged. ${sentence(error.message)}`;
+    return verdict(
+      'warn',
+      'The check could not finish',
+      ...paragraphs(damaged, 'Ask whoever runs the vault.'),
+    );
+  }
   const why = error instanceof Error ? error.message : 'unknown';
-  return `Check the address. It may be wrong, or the server may be down or may not let web pages read it. This browser may also not know its certificate, as with a vault for development: then use its published evidence. (${escapeInvisible(why)})`;
+  return verdict(
+    'warn',
+    'There is nothing to check here',
+    ...paragraphs(
+      'Check the address below. It may be wrong, or the server may be down or may not let web pages read it.',
+      `This browser may also not know its certificate, as with a vault for development: then use its published evidence. (${why})`,
+    ),
+  );
 }
 
 function showError(message: string): void {

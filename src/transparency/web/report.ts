@@ -8,10 +8,12 @@ import { LIVE_PROVES_NOT } from '../audit/live.ts';
 import type { Finding, Result } from '../audit/report.ts';
 import { ABOUT_PAGE } from '../evidence/texts.ts';
 import type { AuditResult } from './audit.ts';
+import { compareElements } from './compare.ts';
 import { changesCard, mainFleet, nodesCard, numberCard } from './fleet.ts';
 import { formatLink } from './link.ts';
 import { drawQrCode } from './qr-code.ts';
-import { SIGNERS, sentenceFor, TONES } from './sentences.ts';
+import { sentenceFor, TONES } from './sentences.ts';
+import { signersCard } from './signers.ts';
 import { type Compared, verdictOf } from './verdict.ts';
 
 /** The worst results come first. */
@@ -49,17 +51,14 @@ export function reportElements({
   const fleet = entry && mainFleet(entry);
   // Offer a link only if the page is served, because nobody else can open a local file.
   const isServed = location.protocol !== 'file:';
-  const buttons = element(
-    'div',
-    { class: 'row' },
-    button('It matches', 'primary', () => onCompared('the same')),
-    button('It differs', '', () => onCompared('different')),
-  );
+  const actions = [
+    ...(fleet && outcome === 'compare' ? compareElements(fleet, onCompared) : []),
+    ...(compared === 'different' ? [button('Compare again', '', () => onCompared('not yet'))] : []),
+  ];
   return [
     answer,
-    ...(fleet && outcome === 'compare' ? [numberCard(fleet, buttons)] : []),
     limitsCard(outcome === 'good' || outcome === 'compare'),
-    ...(fleet && outcome !== 'compare' ? [numberCard(fleet)] : []),
+    ...(fleet ? [numberCard(fleet, ...actions)] : []),
     ...signersCard(findings),
     checksCard(findings),
     ...(fleet ? [nodesCard(fleet, findings)] : []),
@@ -68,24 +67,6 @@ export function reportElements({
       ? [linkCard(formatLink({ address, ...(!borrowed && root && { root }) }))]
       : []),
   ];
-}
-
-function signersCard(findings: readonly Finding[]): HTMLElement[] {
-  const signed = findings.filter(
-    ({ name, result }) => SIGNERS.includes(name) && (result === 'good' || result === 'noted'),
-  );
-  if (signed.length === 0) return [];
-  const made = card(
-    'Who signed',
-    ...signed.map(({ message = '' }) => element('p', {}, escapeInvisible(message))),
-    element(
-      'p',
-      { class: 'muted small' },
-      'The operator chose these signers. A name does not show who runs one.',
-    ),
-  );
-  made.id = 'signers';
-  return [made];
 }
 
 /** Passed checks are collapsed, so that the user sees the remaining ones first. */

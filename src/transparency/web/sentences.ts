@@ -12,14 +12,6 @@ import type { Finding, Result } from '../audit/report.ts';
  */
 export const NEED_MEMORY: readonly string[] = ['sequence', 'log-forward'] satisfies readonly CheckName[];
 
-/** The checks whose messages name who signed. */
-export const SIGNERS: readonly string[] = [
-  'release',
-  'operator',
-  'witness',
-  'third-parties',
-] satisfies readonly CheckName[];
-
 const OTHERS: Readonly<Record<string, string>> = {
   files: 'Nothing that was published beside the keys has changed.',
   list: 'The operator signed everything that it published.',
@@ -42,14 +34,35 @@ export const isUnreachable = ({ name, evidence }: Finding): boolean =>
 export const isOfDevelopment = ({ name, result, evidence }: Finding): boolean =>
   name === 'simulated' && result === 'noted' && !('tpmOnly' in evidence || 'softwareTokens' in evidence);
 
+/** Whether a file of the evidence is missing, or was saved again. Neither shows that anybody has changed it. */
+export const isIncomplete = (found: Finding): boolean =>
+  (found.name.startsWith('file ') && found.result === 'unknown') || missingIn(found) !== undefined;
+
+/** Finds the file that an earlier or the newest publication lacks. */
+const missingIn = ({ name, result, message }: Finding): string | undefined =>
+  name.startsWith('publication ') && result === 'unknown' ? /there is no (\S+)\.$/.exec(message)?.[1] : undefined;
+
+/** Names a file of the evidence, and says whether it is missing or changed. */
+function describeFile({ name, result, message }: Finding): string {
+  const file = `The file ${name.slice('file '.length)}`;
+  if (result === 'bad') return `${file} was changed: it is not what the operator published.`;
+  return `${file} ${message.charAt(0).toLowerCase()}${message.slice(1)}`;
+}
+
 export function sentenceFor(found: Finding): string {
   const { name, result, evidence } = found;
   const message = found.message;
   const [kind = '', what] = name.split(' ');
+  if (kind === 'file' && (result === 'bad' || result === 'unknown'))
+    return escapeInvisible(describeFile(found));
+  const missing = missingIn(found);
+  if (missing !== undefined) return escapeInvisible(`The file ${what}/${missing} is missing.`);
   const problem = failureOf(isOfDevelopment(found) ? { ...found, result: 'bad' } : found)?.problem;
   if (problem !== undefined && problem !== message) return escapeInvisible(problem);
   if (kind === 'live' && (result === 'good' || (result === 'noted' && 'measurement' in evidence)))
     return `${what} answered just now, with its own key.`;
+  if ('tpmOnly' in evidence)
+    return 'The vault has no security hardware for its keys. They are on disks that only a chip in each computer unlocks.';
   if (kind === 'newer') return 'The vault has published newer information since, and that was checked.';
   if (what !== undefined) return escapeInvisible(`${what}: ${message}`);
   const summary = result === 'good' ? ({ ...CHECK_SUMMARIES, ...OTHERS }[kind] ?? message) : message;

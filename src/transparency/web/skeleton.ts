@@ -39,7 +39,7 @@ ${BRAND}
 <input id="file" type="file">
 </div>
 <div class="field">
-<label for="min-cosigners">How many cosigners must watch the vault's public log</label>
+<label for="min-cosigners">How many observers (cosigners) must have signed the public list of keys</label>
 <input id="min-cosigners" type="number" value="1" min="0" max="32">
 </div>
 <label class="choice"><input id="simulated" type="checkbox"> <span>Accept keys that are kept in software, without security hardware</span></label>
@@ -62,13 +62,20 @@ const OWN_STYLE = `
 .results .verdict:focus-visible { outline: none; }
 .results .card { gap: var(--space-2); }
 .results h2 { font-size: var(--title-3); }
-.results .row > button { flex: 1; }
+.results .row > button { flex: 1; padding-inline: var(--space-3); }
 .safety-number { display: grid; grid-template-columns: repeat(4, max-content); column-gap: 1.25ch; font: 1.25rem/1.4 var(--mono); }
 @media (max-width: 30rem) {
   .results p { line-height: 1.4; }
   .results .card, .results .verdict { padding-block: var(--space-3); }
   .results .verdict > .mark { font-size: 1.125rem; }
   .safety-number { font-size: 1.125rem; }
+}
+@media (max-width: 18em) {
+  .page:has(#outcome) header { display: grid; gap: var(--space-2); }
+  .page:has(#outcome) h1 { text-align: start; }
+  .safety-number { grid-template-columns: repeat(2, max-content); }
+  .results .row > button { flex-basis: 100%; }
+  .choice { flex-wrap: wrap; }
 }
 .choices { padding-block-start: var(--space-4); }
 .error:empty { display: none; }

@@ -3,7 +3,7 @@
 import type { Tone } from '#platform/web-ui';
 import { failureOf, hasSoftwareTokens, worstOf } from '../audit/failures.ts';
 import { type Finding, type Outcome, reportOf } from '../audit/report.ts';
-import { isOfDevelopment, sentenceFor } from './sentences.ts';
+import { isIncomplete, isOfDevelopment, sentenceFor } from './sentences.ts';
 
 /** The result of the person's comparison of the safety number. */
 export type Compared = 'not yet' | 'the same' | 'different';
@@ -38,11 +38,15 @@ const GOOD: Verdict = {
 
 const DEVELOPMENT = 'But this vault is for development, and protects nothing. Keep no real backup with it.';
 
+/** The next step if a file of the evidence is missing. */
+export const IF_INCOMPLETE =
+  'That does not show that anything was forged. Try again later, and then ask whoever runs the vault to publish the file again.';
+
 const COMPARE: Verdict = {
   outcome: 'compare',
   tone: 'info',
   title: 'One step is left',
-  message: 'Whoever runs this address could have made all of it up. So compare the safety number.',
+  message: 'Whoever runs this address could have made all of it up. So compare the safety number below.',
 };
 
 const DIFFERENT: Verdict = {
@@ -65,7 +69,7 @@ export function verdictOf(findings: readonly Finding[], borrowed: boolean, compa
 
 function failed(outcome: keyof typeof FAILED, findings: readonly Finding[]): Verdict {
   const first = worstOf(findings, outcome);
-  const next = first && failureOf(first)?.next;
+  const next = first && (isIncomplete(first) ? IF_INCOMPLETE : failureOf(first)?.next);
   return {
     outcome,
     ...(first && hasSoftwareTokens(first) ? SOFTWARE : FAILED[outcome]),

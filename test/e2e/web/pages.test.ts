@@ -7,12 +7,11 @@ import { appendFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { BrowserContext, Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { Browser, BrowserContext, Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Secret } from '#protocol/base';
 import { PASSCODE } from '#protocol/registration';
 import { launchBrowser, launchBrowsers } from '../../../scripts/pages/browser.ts';
-import { buildFleetPage } from '../../../scripts/pages/build.ts';
 import { publishEvidence, renewEntry, type Site, serve } from '../../../scripts/pages/evidence.ts';
 import { normalisePasscode } from '../../../src/client/vault/passcode/passcode.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
@@ -20,6 +19,9 @@ import { safetyNumber } from '../../../src/protocol/base/text/safety-number.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';
 import { checkNames } from '../../../src/protocol/trust/check.ts';
 import { MAIN } from '../../cli/holdfast.ts';
+import { liveAnswer } from '../../transparency/audit/live-answer.ts';
+import { fleetWithEvidence, publishInto } from '../../transparency/audit/publications.ts';
+import { PublishedWorld } from '../../transparency/audit/published.ts';
 import { QUICK, TestFleet } from '../fleet.ts';
 import { faultsOf } from './axe.ts';
 
@@ -78,7 +80,7 @@ async function check(
   await page.check('#simulated');
   await fill();
   await page.evaluate(() => document.getElementById('outcome')?.remove());
-  await page.click('button[type=submit]');
+  await page.click('#form button[type=submit]');
   return outcomeOf(page);
 }
 
@@ -94,21 +96,10 @@ async function expectOneScreen(page: Page): Promise<void> {
 const besideEvidence = (): string => `${site.url}/${place}/verify.html`;
 const trustedRoot = (): string => join(fleet.folder, 'root.json');
 
-/** `holdfast operator page` for this fleet. */
+/** `holdfast operator page` for this fleet, in a checkout in which nobody has built the page. */
 async function operatorPage(): Promise<{ readonly url: string; stop(): void }> {
-  const html = join(folder, 'fleet.html');
-  writeFileSync(html, buildFleetPage(PROJECT));
-  const command = [
-    MAIN,
-    'operator',
-    'page',
-    '--dir',
-    fleet.folder,
-    '--page',
-    html,
-    '--listen',
-    '127.0.0.1:0',
-  ];
+  rmSync(join(PROJECT, 'share/fleet.html'), { force: true });
+  const command = [MAIN, 'operator', 'page', '--dir', fleet.folder, '--listen', '127.0.0.1:0'];
   const child = spawn(process.execPath, command, { stdio: ['ignore', 'ignore', 'pipe'] });
   const url = await new Promise<string>((resolve, reject) => {
     createInterface(child.stderr).on('line', (line) => {
@@ -120,6 +111,12 @@ async function operatorPage(): Promise<{ readonly url: string; stop(): void }> {
   return { url, stop: () => child.kill() };
 }
 
+function asOperator(browsers: Browser, url: string): Promise<BrowserContext> {
+  const pem = (file: string) => readFileSync(join(fleet.folder, 'operator', file));
+  const clientCertificates = [{ origin: new URL(url).origin, cert: pem('tls.pem'), key: pem('tls-key.pem') }];
+  return browsers.newContext({ ignoreHTTPSErrors: true, clientCertificates });
+}
+
 describe('the verify page, served beside published evidence,', () => {
   it(
     'starts by itself, and refuses keys on simulated tokens',
@@ -127,9 +124,9 @@ describe('the verify page, served beside published evidence,', () => {
       const page = await open(besideEvidence());
       expect(await outcomeOf(page)).toBe('bad');
       expect(await checksOf(page)).toContain('simulated: bad');
-      expect(await page.textContent('#signers')).toMatch(
-        /The witness \S+ cosigned.*1 of 1 cosigners signed the log: \S+/,
-      );
+      const signers = await page.innerText('#signers');
+      expect(signers).toMatch(/The operator.*\(\S.*The keeper of the list.*\(\S+\).*An observer.*\(\S+\)/s);
+      expect(signers).not.toMatch(/cosign|countersign|witness |entry|root|undefined/i);
       expect(await page.textContent('#outcome')).toContain(
         'its keys are in software, which protects nothing',
       );
@@ -236,6 +233,7 @@ describe('the verify page, served beside published evidence,', () => {
         expect((await checksOf(page)).filter((one) => one?.endsWith(': bad'))).toEqual([
           'file VERIFY.txt: bad',
         ]);
+        expect(await page.textContent('#outcome')).toContain('The file VERIFY.txt was changed');
         await page.close();
       } finally {
         there.close();
@@ -243,7 +241,97 @@ describe('the verify page, served beside published evidence,', () => {
     },
     BUSY_MS,
   );
+
+  it.each([
+    'VERIFY.txt',
+    'bundle.json',
+    'SHA256SUMS',
+    'SHA256SUMS.note',
+    'publication.json',
+    'roots/1.root.json',
+  ])(
+    'says that %s is missing, and blames neither a change nor the address',
+    async (name) => {
+      const copy = mkdtempSync(join(folder, 'incomplete-'));
+      cpSync(join(folder, 'site'), copy, { recursive: true });
+      rmSync(join(copy, place, name));
+      const there = await serve(copy);
+      onTestFinished(() => there.close());
+      // Another site's page may not even read this server's 404.
+      for (const address of [`${there.url}/${place}/verify.html`, `${asFile()}#${there.url}`]) {
+        const page = await open(address);
+        expect(await check(page)).toBe('unknown');
+        const said = await page.innerText('#outcome');
+        expect(said).toMatch(new RegExp(`${name},? is (listed, but )?missing`));
+        expect(said).not.toMatch(/changed|the address/);
+        await page.close();
+      }
+    },
+    BUSY_MS,
+  );
+
+  it(
+    'is the main button of the front page, and leads back from a wrong address',
+    async () => {
+      const page = await open(`${site.url}/index.html`);
+      expect(await faultsOf(page)).toEqual([]);
+      await page.click('a.button.primary');
+      await outcomeOf(page);
+      const again = page.getByRole('button', { name: 'Back to the vault that you checked before' });
+      await page.evaluate((wrong) => location.assign(`#${wrong}`), `${site.url}/nothing`);
+      await page.getByText('There is nothing to check here').waitFor();
+      expect(await page.isVisible('#address')).toBe(true);
+      expect(await faultsOf(page)).toEqual([]);
+      await again.click();
+      await page.getByText('This vault is for development').first().waitFor();
+      await page.close();
+    },
+    BUSY_MS,
+  );
 });
+
+it(
+  'a fleet with security hardware passes without any choice, once the pasted safety number is the same',
+  async () => {
+    const world = new PublishedWorld();
+    const { entry } = await world.publish({ fleets: [fleetWithEvidence()] });
+    await publishInto(join(folder, 'hardware'), world, '2026-06-01T12:00:00Z');
+    const there = await serve(join(folder, 'hardware'));
+    onTestFinished(() => there.close());
+    const bundle = await world.bundle();
+    const page = await open(asFile());
+    // Its nodes exist only in this process.
+    await page.route(/^https:/, (route) => {
+      const url = route.request().url();
+      if (!url.includes('/v1/')) return route.abort();
+      return route.fulfill({
+        body: liveAnswer(url, [bundle]),
+        headers: { 'access-control-allow-origin': '*' },
+      });
+    });
+    await page.fill('#address', there.url);
+    await page.keyboard.press('Enter');
+    expect(await outcomeOf(page)).toBe('compare');
+    expect(await page.innerText('#number-hint')).toContain('under Security');
+    const groups = safetyNumber(entry.fleets[0]!.fleet.id);
+    const paste = async (text: string) => {
+      await page.getByLabel('Paste your own safety number').fill(text);
+      await page.getByRole('button', { name: 'Compare', exact: true }).click();
+      return outcomeOf(page);
+    };
+    expect(await paste(groups.slice(1).join(' '))).toBe('compare');
+    expect(await page.innerText('#number-error')).toContain('this has 55');
+    expect(await paste(groups.toReversed().join(' '))).toBe('bad');
+    await page.click('text=Compare again');
+    expect(await paste(`Safety number: ${groups.join('\n')}`)).toBe('good');
+    expect(await page.getAttribute('#outcome', 'data-tone')).toBe('good');
+    expect(await page.innerText('#outcome')).toContain('The keys passed the checks');
+    expect(await page.innerText('main')).not.toMatch(/development|simulated/);
+    expect(await faultsOf(page)).toEqual([]);
+    await page.close();
+  },
+  BUSY_MS,
+);
 
 describe('the verify page, opened as a file,', () => {
   it(
@@ -335,17 +423,14 @@ describe('when nodes are down,', () => {
       const { url, stop } = await operatorPage();
       const browsers = await launchBrowsers();
       try {
-        const pem = (file: string) => readFileSync(join(fleet.folder, 'operator', file));
-        const clientCertificates = [
-          { origin: new URL(url).origin, cert: pem('tls.pem'), key: pem('tls-key.pem') },
-        ];
-        const operator = await browsers.newContext({ ignoreHTTPSErrors: true, clientCertificates });
+        const operator = await asOperator(browsers, url);
         const page = await operator.newPage();
         await page.goto(url);
         await page.waitForSelector('.verdict', { timeout: 60_000 });
         const text = await page.textContent('main');
         expect(text).toContain('The fleet works, with none to spare');
         expect(text).toContain('node-3 does not answer.');
+        expect(text).toContain('"holdfast deploy replace node-3 --dead"');
         expect(await page.locator('canvas').count()).toBe(3);
         expect(await faultsOf(page)).toEqual([]);
         const overview = new URL('overview.json', url).href;
@@ -379,6 +464,47 @@ describe('when nodes are down,', () => {
       expect(await check(page)).toBe('unknown');
       expect(await checksOf(page)).toContain('live node-3: unknown');
       await page.close();
+    },
+    BUSY_MS,
+  );
+
+  it(
+    'the fleet page keeps the dates, the selection and the focus while the last node fails, and claims no vote without current data',
+    async () => {
+      const { url, stop } = await operatorPage();
+      onTestFinished(() => void stop());
+      await using browsers = await launchBrowsers();
+      const page = await (await asOperator(browsers, url)).newPage();
+      page.setDefaultTimeout(60_000);
+      await page.clock.install();
+      await page.goto(url);
+      await page.getByText('Too few nodes answer.').waitFor();
+      const dates = () => page.locator('#endings tbody th').allInnerTexts();
+      const before = await dates();
+      expect(before).toEqual(expect.arrayContaining(['Fleet entry', 'Root', 'node-1: TLS certificate']));
+      const alert = page.getByRole('listitem').filter({ hasText: 'node-3 does not answer.' });
+      await alert.locator('summary').focus();
+      await alert.getByText('Check its host').evaluate((advice) => getSelection()?.selectAllChildren(advice));
+
+      fleet.killWithoutWaiting(1);
+      await page.getByText('No node answers.').waitFor();
+      expect(
+        await page.evaluate(() => [String(getSelection()), document.activeElement?.textContent]),
+      ).toEqual([expect.stringContaining('Check its host'), 'node-3 does not answer.']);
+      expect(await dates()).toEqual(before);
+      const text = await page.innerText('main');
+      expect(text).toContain('Devices that are set up still back up');
+      expect(text).toContain('--dead node-1 node-2 node-3');
+      expect(text).not.toMatch(/operator refresh|deploy replace|NODE/);
+      expect(await faultsOf(page)).toEqual([]);
+
+      await fleet.start(1, 2, 3);
+      await page.getByText('3 of 3 nodes vote').waitFor();
+      stop();
+      await page.clock.fastForward(90_000);
+      await page.getByText('No current data').waitFor();
+      expect(await page.locator('.badge').allInnerTexts()).toEqual(Array(3).fill('unknown now'));
+      expect(await faultsOf(page)).toEqual([]);
     },
     BUSY_MS,
   );

@@ -1,23 +1,20 @@
 /** Tests that older evidence raises no alarm after routine changes, but does if the fleet has left its history. */
 import { describe, expect, test } from 'vitest';
-import { type Id, idToBytes, toId } from '../../../src/protocol/base/bytes.ts';
+import { type Id, toId } from '../../../src/protocol/base/bytes.ts';
 import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { safetyNumber } from '../../../src/protocol/base/text/safety-number.ts';
-import { nodeStatement } from '../../../src/protocol/codec/bundle-api.ts';
-import { encodeText } from '../../../src/protocol/codec/json.ts';
 import { verifyP256 } from '../../../src/protocol/registration/unlock.ts';
-import { encodeMessage } from '../../../src/protocol/statements/message.ts';
 import type { Bundle } from '../../../src/protocol/trust/bundle.ts';
 import { checkNames } from '../../../src/protocol/trust/check.ts';
-import { parseSignedEntry } from '../../../src/protocol/trust/signed-entry.ts';
 import { auditCurrent, auditGiven } from '../../../src/transparency/audit/current.ts';
 import { failureOf } from '../../../src/transparency/audit/failures.ts';
 import type { LogSource } from '../../../src/transparency/audit/log-source.ts';
 import { finding, reportOf } from '../../../src/transparency/audit/report.ts';
 import { parseTilePath, tileBytes } from '../../../src/transparency/tiles/tile.ts';
 import { noteKey } from '../../protocol/tlog/keys.ts';
-import { goodFleet, NOW_MS, signAsNode, World } from '../../protocol/trust/world.ts';
+import { goodFleet, NOW_MS, World } from '../../protocol/trust/world.ts';
+import { liveAnswer } from './live-answer.ts';
 
 const [RELEASE, NEXT_RELEASE] = [toId('aa'.repeat(32)), toId('bb'.repeat(32))];
 const running = (digest: Id, rebuild = 'npm run release') => ({
@@ -37,28 +34,9 @@ const logOf = ({ tree }: World): LogSource => ({
   read: (path) => tileBytes(parseTilePath(path), tree.read),
 });
 
-/** @param served by each node, or by all. Its token signs for that entry, and runs its release. */
+/** @param served as for `liveAnswer` */
 async function audit(world: World, given: Bundle, served: readonly Bundle[], log?: LogSource) {
-  const fetchText = async (url: string) => {
-    const at = goodFleet().nodes.findIndex((node) => url.startsWith(node.url));
-    const bundle = served[at] ?? served[0]!;
-    const nonce = new URL(url).searchParams.get('nonce');
-    if (nonce === null) return bundle.line;
-    const { digest, fleets } = parseSignedEntry(bundle.entry).entry;
-    const { fleet, nodes, measurements } = fleets[0]!;
-    const bytes = encodeMessage('node/live', {
-      fleet: fleet.id,
-      signer: nodes[at]!.id,
-      nonce: idToBytes(toId(nonce)),
-      measurement: measurements[0]!.digest,
-      entry: digest,
-      sequence: 0n,
-    });
-    return encodeText(nodeStatement, {
-      node: nodes[at]!.id,
-      signed: { bytes, signature: signAsNode(nodes[at]!, bytes) },
-    });
-  };
+  const fetchText = async (url: string) => liveAnswer(url, served);
   const audited = { from: 'evidence', ...auditGiven(given.line, { ...options, roots: world.roots[0]! }) };
   const { current, findings } = await auditCurrent(audited, {
     ...options,

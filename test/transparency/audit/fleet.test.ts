@@ -97,7 +97,7 @@ describe('the published evidence of a development fleet', () => {
     ])
       expect([file, readFileSync(file, 'utf8')]).toEqual([file, expect.stringContaining('DEVELOPMENT')]);
     expect(readFileSync(join(place, 'VERIFY.txt'), 'utf8').replaceAll('\n', ' ')).toContain(
-      'tokens are simulated and protect nothing',
+      'keeps its keys in software, which protects nothing',
     );
   });
 
