@@ -1,6 +1,6 @@
 /**
  * npm run screenshots -- [--fleet DIR] [WORD ...]: takes pictures of every page, or of those with a WORD in
- * their name, at phone and desktop size, light and dark. It brings up a fleet of its own, or takes the
+ * their name, at phone and desktop size, light and dark, and with large text. It brings up a fleet of its own, or takes the
  * development fleet in DIR.
  *
  * With --docs it takes only the pictures of the manual, into docs/images.
@@ -15,6 +15,7 @@ import { launchBrowser } from './browser.ts';
 import { buildFleetPage } from './build.ts';
 import { publishEvidence, serve } from './evidence.ts';
 import { exampleOverview } from './example-overview.ts';
+import { pictureWithLargeText } from './large-text.ts';
 import { buildVaultPage } from './vault.ts';
 import { vaultPictures } from './vault-pictures.ts';
 
@@ -87,6 +88,9 @@ async function picture(page: Page, name: string): Promise<void> {
       console.log(path);
     }
   }
+  const path = join(OUT, `${name}-large-text.png`);
+  await pictureWithLargeText(page, path);
+  console.log(path);
 }
 
 try {

@@ -4,6 +4,9 @@ import { texts } from '../../src/backup/web/texts.ts';
 
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
 
+/** Presses the form's main button, whose text says what it will replace. */
+const submit = (page: Page) => page.locator('form button[type=submit]:visible').click();
+
 /** Signs in at a development fleet's account service, which accepts any name. */
 export async function signIn(page: Page, url: string, name: string): Promise<void> {
   await page.goto(url);
@@ -26,7 +29,7 @@ export async function signInHere(page: Page, name: string): Promise<void> {
 export async function choosePasscode(page: Page, passcode: string): Promise<void> {
   await page.getByLabel(texts.protect.passcode.label, { exact: true }).fill(passcode);
   await page.getByLabel(texts.protect.passcode.repeat).fill(passcode);
-  await button(page, texts.next).click();
+  await submit(page);
 }
 
 /**
@@ -42,7 +45,7 @@ export async function writeDown(page: Page): Promise<string> {
   await page
     .locator('form input')
     .fill((groups[asked - 1] ?? '').toLowerCase().replaceAll('0', 'o').replaceAll('1', 'l'));
-  await button(page, texts.next).click();
+  await submit(page);
   return groups.join('-');
 }
 

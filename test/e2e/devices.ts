@@ -105,6 +105,6 @@ export async function nameStore(page: Page, store: Omit<StoreFields, 'region'>):
 
 /** Types what opens the vault, or the name of a passkey: pages have one field at a time. */
 export async function type(page: Page, typed: string, action: string = texts.next): Promise<void> {
-  await page.locator('form input').fill(typed);
+  await page.locator('form :is(input, textarea)').fill(typed);
   await press(page, action);
 }

@@ -308,9 +308,9 @@ it('on a phone, "I lost a device" rotates the key too, even if the connection br
   await sees(phone, message.title);
   await press(phone, message.ready);
   await type(phone, PIN);
-  await chooseMethods(phone, PIN);
-  await phone.getByText('This is the old passcode').waitFor();
-  await choosePasscode(phone, NEW_PIN);
+  await choosePasscode(phone, PIN);
+  await phone.getByText(message.oldPasscode).waitFor();
+  await chooseMethods(phone, NEW_PIN);
   await sees(phone, message.consent.title);
   let hasActivated = false;
   await phone.route('**/v1/*', (route) => {
@@ -328,9 +328,9 @@ it('on a phone, "I lost a device" rotates the key too, even if the connection br
   await press(phone, message.finish);
   await press(phone, message.ready);
   await sees(phone, message.saved.title);
-  await type(phone, PIN);
+  await type(phone, PIN, message.finish);
   await phone.getByText(message.saved.wrong).waitFor();
-  await type(phone, NEW_PIN);
+  await type(phone, NEW_PIN, message.finish);
   await sees(phone, message.resumed);
   expect(await phone.getByRole('listitem').allTextContents()).toEqual(['recovery code']);
   await press(phone, message.again);

@@ -129,7 +129,7 @@ it.each([
     const photo = randomBytes(100_000);
     const always = [{ press: texts.welcome.signIn, type: user }, { press: texts.failed.again }];
     await browser.goto(url);
-    await reach(browser, texts.backUp.downloading, [
+    await reach(browser, texts.download.title, [
       ...always,
       { press: texts.next, title: texts.protect.passcode.title, type: PIN },
       { press: texts.protect.code.written },
@@ -163,7 +163,7 @@ it.each([
       { press: texts.next, type: PIN },
     ]);
     expect(ready).toContain(texts.restore.vouched);
-    await reach(browser, texts.restore.done, [{ press: texts.restore.start }]);
+    await reach(browser, texts.download.title, [{ press: texts.restore.start }]);
     const files = join(root, await saveDownload(browser));
     expect(execFileSync('tar', ['-xOf', files, './photo.jpg']).equals(photo)).toBe(true);
   },

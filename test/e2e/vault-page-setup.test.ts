@@ -194,10 +194,11 @@ it(
     faults.push(...(await faultsOf(page)));
     await press(page, words.add);
     const code = String(await page.locator('.contact-code').textContent());
+    faults.push(...(await faultsOf(page)));
     await press(page, words.given);
     await page.getByText(words.rule(2, 2, 3600)).waitFor();
     await press(page, `Bob: ${texts.account.removeOne}`);
-    await page.getByText('Then 1 of 1 must help, instead of 2.').waitFor();
+    await page.getByText('To get back in, you will need the code of your contact.').waitFor();
     await press(page, texts.cancel);
 
     const recover = async (codes: string) =>
@@ -221,6 +222,8 @@ it(
     await heading(page, texts.cancelled);
     expect(await recover(`${link},${code}`)).toContain('cancelled');
     await page.goto(`${url}/#ask-contacts`);
+    await type(page, `${code.startsWith('0') ? '1' : '0'}${code.slice(1)}`);
+    await page.getByText('This contact’s code is mistyped, probably in group 1').waitFor();
     await type(page, link);
     await page.getByText('You need the codes of 2 contacts, and have 1.').waitFor();
     await type(page, code);
@@ -243,7 +246,7 @@ it(
     await press(page, words.ask);
     await heading(page, words.ask);
     await type(page, code);
-    await page.getByText(/and have 0|do not open your backups/).waitFor();
+    await page.getByText(words.useless).waitFor();
     await type(page, link);
     // On a slow machine the waiting time is over before the first call is.
     const asked = page.getByText(/^Asked/);
@@ -279,6 +282,10 @@ it(
     await heading(next, texts.overview.title);
     await next.getByText('With your recovery code', { exact: true }).waitFor();
     expect(await next.locator('.notice').count()).toBe(0);
+    await next.goto(`${url}/#security`);
+    await next.getByText(texts.keys.checked).waitFor();
+    expect(await next.locator('main').innerText()).not.toMatch(/simulated|token|HSM/);
+    expect(await faultsOf(next)).toEqual([]);
     await next.goto(`${url}/#change/passcode`);
     await next.getByLabel(texts.open.label.recoveryCode).waitFor();
     expect(await next.locator('main').textContent()).not.toMatch(/guess|locked|Use passcode/);
@@ -291,7 +298,7 @@ it(
 );
 
 it(
-  'a vault with only a passkey cannot remove it, and setup stores nothing if the prompt is dismissed',
+  'a vault with only a passkey cannot remove it, only a button that says so deletes its key, and setup stores nothing if the prompt is dismissed',
   async () => {
     const page = await devices.new();
     await signIn(page, url, 'gail');
@@ -309,8 +316,17 @@ it(
     await page.getByText('With your passkey', { exact: true }).waitFor();
     await page.goto(`${url}/#account`);
     await press(page, `${texts.passkey.defaultName(1)}: ${texts.account.removeOne}`);
-    await press(page, texts.passkey.use);
+    await press(page, texts.passkey.useTo(texts.change.unkey.action));
     await page.getByRole('alert').filter({ hasText: 'No other recovery method' }).waitFor();
+
+    await page.goto(`${url}/#change/delete`);
+    await press(page, texts.open.use.key);
+    expect(await page.getByRole('button', { name: /passkey/ }).allInnerTexts()).toEqual([
+      'Delete my key with a passkey',
+    ]);
+    expect(await faultsOf(page)).toEqual([]);
+    await press(page, 'Delete my key with a passkey');
+    await heading(page, texts.deleted.title);
   },
   BUSY_MS,
 );

@@ -1,19 +1,22 @@
 /** The web client tells the truth after a reset, a deletion and a rotation, in an outage, and in its history. */
 import { createHash, randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Encrypter } from 'age-encryption';
 import type { Page } from 'playwright-core';
-import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { Secret } from '#protocol/base';
 import { ownerOf } from '#protocol/client';
 import { KDF_MIN, PASSCODE } from '#protocol/registration';
+import { withLargeText } from '../../scripts/pages/large-text.ts';
 import { buildVaultPage } from '../../scripts/pages/vault.ts';
 import { chooseMethods, choosePasscode, signIn, writeDown } from '../../scripts/pages/vault-steps.ts';
 import { texts } from '../../src/backup/web/texts.ts';
 import { DEFAULT_POLICY } from '../../src/client/vault/low-level/options.ts';
 import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
-import { Devices, giveFolders, heading, press, type } from './devices.ts';
+import { Devices, giveFolders, heading, ownDisk, press, type } from './devices.ts';
 import { TestFleet } from './fleet.ts';
 import { guessWrongly } from './guess.ts';
 import { faultsOf } from './web/axe.ts';
@@ -57,8 +60,8 @@ async function newDevice(user: string): Promise<Page> {
   return page;
 }
 
-async function download(page: Page) {
-  const [file] = await Promise.all([page.waitForEvent('download'), press(page, texts.backUp.download)]);
+async function download(page: Page, action: string = texts.restore.download) {
+  const [file] = await Promise.all([page.waitForEvent('download'), press(page, action)]);
   return { name: file.suggestedFilename(), mimeType: '', buffer: readFileSync(await file.path()) };
 }
 type Download = Awaited<ReturnType<typeof download>>;
@@ -68,8 +71,8 @@ async function backUp(page: Page, passcode?: string): Promise<Download> {
   await press(page, texts.overview.backUp);
   if (passcode) await type(page, passcode);
   await page.getByLabel(texts.backUp.files).setInputFiles(join(PROJECT, 'package.json'));
-  const backup = await download(page);
-  await press(page, texts.done);
+  const backup = await download(page, texts.backUp.download);
+  await press(page, texts.download.found);
   await page.getByText(texts.overview.canOpen).waitFor();
   return backup;
 }
@@ -102,6 +105,181 @@ it('whoever requested a reset learns that it was cancelled', async () => {
   expect((await history(owner)).join()).toMatch(/cancelled a reset.*asked to reset/s);
 });
 
+it('a browser without the key withdraws its reset, and after a later reset and a rotation no page promises the first backup', async () => {
+  await protectedKey('amy');
+  const page = await newDevice('amy');
+  const first = await backUp(page, PIN);
+  await press(page, texts.signOut);
+  await heading(page, texts.welcome.title);
+  await signIn(page, url, 'amy');
+  await heading(page, texts.overview.title);
+  await page.goto(`${url}/#anew`);
+  await press(page, texts.anew.request);
+  await page.getByText(texts.overview.resetRequested).waitFor();
+  expect(await page.getByText(texts.overview.canOpen).count()).toBe(0);
+  expect(await faultsOf(page)).toEqual([]);
+  await press(page, texts.anew.withdraw);
+  await page.getByText(texts.anew.withdrawn).waitFor();
+  await sleep(5000);
+  await page.reload();
+  await page.getByText(texts.overview.canOpen).waitFor();
+  expect(await page.locator('main').innerText()).not.toMatch(/reset is ready|was requested|This link/);
+
+  await page.goto(`${url}/#anew`);
+  await press(page, texts.anew.request);
+  await page.getByText('Your reset is ready').waitFor();
+  await press(page, texts.next);
+  await press(page, texts.anew.finish);
+  await choosePasscode(page, NEW_PIN);
+  await press(page, texts.protect.code.written);
+  await page.getByRole('button', { name: texts.anew.deleteOld }).waitFor();
+  expect(await faultsOf(page)).toEqual([]);
+  await press(page, texts.protect.check.again);
+  const code = await writeDown(page);
+  await heading(page, texts.anew.done);
+  await page.goto(`${url}/#lost-device`);
+  await press(page, texts.lost.ready);
+  await press(page, texts.open.use.recoveryCode);
+  await type(page, code);
+  await choosePasscode(page, NEW_PIN);
+  await page.getByText(texts.lost.oldPasscode).waitFor();
+  await chooseMethods(page, '406183');
+  await heading(page, texts.lost.done);
+  expect(await page.locator('main').innerText()).toContain('It opens none from before a reset.');
+  await press(page, texts.home);
+  await lastBackup(page).getByText('only the printed key of that time opens it').waitFor();
+  await press(page, texts.overview.restore);
+  await chooseBackup(page, first);
+  await type(page, '406183');
+  await page.getByText(texts.restore.otherKey.earlier).waitFor();
+});
+
+it('"Forgot passcode?" offers the recovery code first, the last guess is announced, and a lock keeps the advice about the password', async () => {
+  const page = await newDevice('kim');
+  await chooseMethods(page, PIN);
+  await heading(page, texts.change.passkey.title);
+  await page.goto(`${url}/#overview`);
+  await backUp(page);
+  expect(await goodMarks(page)).toBe(2);
+  await guessWrongly(await fleet.device('kim'), 9);
+  await page.goto(`${url}/#change/passcode`);
+  await page.getByText(texts.open.lastGuess).waitFor();
+  expect(await faultsOf(page)).toEqual([]);
+  expect(await page.getByRole('button', { name: texts.open.none }).count()).toBe(0);
+  await press(page, texts.open.forgot);
+  await page.getByLabel(texts.open.label.recoveryCode).waitFor();
+  await page.getByText(texts.open.instead(['recovery code'])).waitFor();
+  await press(page, texts.open.none);
+  await page.getByText(texts.anew.needless('recovery code')).waitFor();
+
+  await guessWrongly(await fleet.device('kim'), 1);
+  await page.goto(`${url}/#overview`);
+  await page.getByText(texts.overview.whoGuessed).waitFor();
+  await page.getByText('With your recovery code', { exact: true }).waitFor();
+  expect(await goodMarks(page)).toBe(0);
+  expect(await faultsOf(page)).toEqual([]);
+});
+
+it('a download counts only once the person has found it, and a folder of downloads restores the newest, named by local time', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-downloads-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  await protectedKey('lou');
+  const page = await newDevice('lou');
+  const timeZone = 'Pacific/Kiritimati';
+  await (await page.context().newCDPSession(page)).send('Emulation.setTimezoneOverride', {
+    timezoneId: timeZone,
+  });
+  const older = await backUp(page, PIN);
+  await press(page, texts.overview.backUp);
+  const names = Array.from({ length: 7 }, (_, i) => `letter-${i}.txt`);
+  await page
+    .getByLabel(texts.backUp.files)
+    .setInputFiles(names.map((name) => ({ name, mimeType: '', buffer: Buffer.of(1) })));
+  await page.getByText(texts.backUp.encrypted).waitFor();
+  expect(await faultsOf(page)).toEqual([]);
+  await press(page, texts.backUp.all(7));
+  expect(await page.getByRole('listitem').allInnerTexts()).toEqual(names);
+  await (await Promise.all([page.waitForEvent('download'), press(page, texts.backUp.download)]))[0].cancel();
+  await heading(page, texts.download.title);
+  expect([await goodMarks(page), await faultsOf(page)]).toEqual([0, []]);
+  const newer = await download(page, texts.download.again);
+  await page.getByRole('link', { name: texts.home }).click();
+  await page.getByText(texts.overview.canOpen).waitFor();
+  expect(await lastBackup(page).textContent()).toContain(texts.overview.unconfirmed);
+  expect(await goodMarks(lastBackup(page))).toBe(0);
+
+  const downloads = join(folder, 'Downloads');
+  mkdirSync(downloads);
+  for (const name of ['a.pdf', 'b.pdf']) writeFileSync(join(downloads, name), name);
+  await press(page, texts.overview.restore);
+  const choose = () => page.getByLabel(texts.restore.chooseFolder).setInputFiles(downloads);
+  await choose();
+  await page.getByText(texts.restore.noneInFolder('Downloads')).waitFor();
+  for (const { name, buffer } of [older, newer]) writeFileSync(join(downloads, name), buffer);
+  await choose();
+  await type(page, PIN);
+  await page.getByText('7 files').waitFor();
+  rmSync(join(downloads, newer.name));
+  await press(page, texts.restore.start);
+  await page.getByText(texts.failed.unreadable(newer.name)).waitFor();
+  writeFileSync(join(downloads, newer.name), newer.buffer);
+  await press(page, texts.restore.other);
+  await choose();
+  const localName = () => {
+    const time = new Date().toLocaleString('sv', { timeZone, dateStyle: 'short', timeStyle: 'short' });
+    return `Restored ${time.replace(':', '.')}`;
+  };
+  await heading(page, texts.restore.ready);
+  const before = localName();
+  await press(page, texts.restore.start);
+  await heading(page, texts.restore.done);
+  expect([before, localName()]).toContain((await ownDisk(page)).find((name) => name.startsWith('Restored')));
+});
+
+it('an open setup page learns that another device has turned backups on, and a sign-out reaches every tab', async () => {
+  const page = await newDevice('max');
+  await choosePasscode(page, NEW_PIN);
+  await heading(page, texts.protect.code.title);
+  await protectedKey('max');
+  await heading(page, texts.failed.superseded);
+
+  // This tab warns before it is left, because it shows a recovery code.
+  await page.goto(`${url}/#change/code`);
+  await type(page, PIN);
+  await heading(page, texts.protect.code.title);
+  const [other, away] = [await page.context().newPage(), await page.context().newPage()];
+  for (const tab of [other, away]) {
+    await signIn(tab, url, 'max');
+    await heading(tab, texts.overview.title);
+  }
+  await away.goto(`${url}/icon.svg`);
+  page.on('dialog', (dialog) => void dialog.dismiss());
+  await press(other, texts.signOut);
+  await heading(page, texts.welcome.title);
+  await away.goto(url);
+  await heading(away, texts.welcome.title);
+});
+
+it('the history of an account with only a recovery code names no passcode, even after a deletion', async () => {
+  const page = await newDevice('ned');
+  const setUp = async () => {
+    await press(page, texts.protect.noPasscode.title);
+    await press(page, texts.protect.noPasscode.code);
+    const code = await writeDown(page);
+    await heading(page, texts.protect.done.title);
+    return code;
+  };
+  const code = await setUp();
+  await page.goto(`${url}/#change/delete`);
+  await type(page, code, texts.change.delete.action);
+  await press(page, texts.deleted.again);
+  await setUp();
+  const lines = (await history(page)).join();
+  expect(lines).toContain('A recovery code was added');
+  expect(lines).not.toContain('passcode');
+  expect(await faultsOf(page)).toEqual([]);
+});
+
 it('after a reset, each page shows the new key, and the printed key opens the old backup', async () => {
   const printed = await protectedKey('ben');
   const page = await newDevice('ben');
@@ -120,7 +298,7 @@ it('after a reset, each page shows the new key, and the printed key opens the ol
   expect(await goodMarks(lastBackup(page))).toBe(0);
   await backUp(page);
   expect(await goodMarks(lastBackup(page))).toBe(1);
-  expect((await history(page)).join()).toMatch(/A passcode was added.*The account was reset/s);
+  expect((await history(page)).join()).toMatch(/The backup key was stored.*The account was reset/s);
 
   await page.goto(`${url}/#restore`);
   await chooseBackup(page, old);
@@ -130,8 +308,21 @@ it('after a reset, each page shows the new key, and the printed key opens the ol
   const mistyped = `${printed.startsWith('0') ? '1' : '0'}${printed.slice(1)}`;
   await type(page, mistyped);
   await page.getByText(texts.restore.wrongKey.mistyped(1)).waitFor();
-  expect(await page.locator('form input').inputValue()).toBe(mistyped);
-  expect(await focusedTag(page)).toBe('INPUT');
+  const field = page.getByLabel(texts.open.label.key);
+  expect(await field.inputValue()).toBe(mistyped.match(/.{4}/g)?.join(' '));
+  expect(await focusedTag(page)).toBe('TEXTAREA');
+  const showsFourLines = () =>
+    field.evaluate((area) => {
+      const lines = area.scrollHeight / Number.parseFloat(getComputedStyle(area).lineHeight);
+      return Math.floor(lines) === 4 && area.scrollHeight <= area.clientHeight;
+    });
+  expect([await showsFourLines(), await withLargeText(page, showsFourLines)]).toEqual([true, true]);
+  expect(await faultsOf(page)).toEqual([]);
+  // A correction in the first group stays there.
+  await field.evaluate((area: HTMLTextAreaElement) => area.setSelectionRange(1, 1));
+  await page.keyboard.press('Backspace');
+  await page.keyboard.type(printed.slice(0, 1));
+  expect((await field.inputValue()).replaceAll(' ', '')).toBe(printed);
   await type(page, printed);
   await page.getByText(texts.restore.earlier).waitFor();
   expect((await download(page)).buffer.includes(readFileSync(join(PROJECT, 'package.json')))).toBe(true);
@@ -159,7 +350,9 @@ it('after a deletion, no device shows the old account, and the printed key still
   expect(await other.getByText(texts.overview.canOpen).count()).toBe(0);
   await press(other, texts.restore.withKey);
   await chooseBackup(other, backup);
-  await type(other, printed);
+  await other.getByLabel(texts.open.label.key).focus();
+  // Line by line, with Enter after each. Only the last one submits.
+  for (const line of printed.match(/.{16}/g) ?? []) await other.keyboard.type(`${line}\n`);
   await heading(other, texts.restore.ready);
 });
 
@@ -181,7 +374,7 @@ it('after a rotation the page still shows the last backup, and the next backup u
   const backup = await backUp(page);
   const lines = (await history(page)).join();
   expect(lines).toContain('The backup key was replaced');
-  expect(lines).not.toMatch(/[0-9a-f]{32}|passcode was changed/);
+  expect(lines).not.toMatch(/[0-9a-f]{32}|new passcode was set/);
   await page.goto(`${url}/#restore`);
   await chooseBackup(page, backup);
   await press(page, texts.open.use.recoveryCode);
@@ -215,7 +408,7 @@ it('a key that release 0.8 saved during a rotation still finishes it, although t
   await type(other, PIN);
   await choosePasscode(other, NEW_PIN);
   await press(other, texts.later);
-  await press(other, texts.protect.code.skipAnyway);
+  await press(other, texts.protect.code.skipAnd(texts.lost.replace));
   await heading(other, texts.lost.done);
   await other.goto(`${url}/#change/print`);
   await type(other, NEW_PIN);
@@ -240,7 +433,7 @@ it('a key that release 0.8 saved during a rotation still finishes it, although t
   await press(page, texts.lost.title);
   await press(page, texts.lost.ready);
   await heading(page, texts.lost.saved.title);
-  await type(page, NEW_PIN);
+  await type(page, NEW_PIN, texts.lost.finish);
   await heading(page, texts.lost.resumed);
   expect(await page.evaluate(() => localStorage.getItem('rotation-keys-dan'))).toBeNull();
   const opened = await (await fleet.device('dan')).recover(PASSCODE, normalisePasscode(NEW_PIN));
@@ -339,6 +532,7 @@ it('a reminder asks for the passcode once, and after a wrong answer the recovery
   await press(page, texts.reminder.check);
   await type(page, NEW_PIN);
   await heading(page, texts.reminder.wrong);
+  expect(await faultsOf(page)).toEqual([]);
   await press(page, texts.later);
   await heading(page, texts.overview.title);
   expect(await page.getByRole('button', { name: texts.reminder.check }).count()).toBe(0);
@@ -370,7 +564,7 @@ it('a change more than five minutes after the unlock asks for the passcode again
   await page.getByText('Wrong passcode.').waitFor();
   await press(page, texts.cancel);
   await page.getByText('Nothing was changed').waitFor();
-  await press(page, texts.next);
+  await press(page, texts.protect.passcode.replace);
   await unlock(PIN);
   await heading(page, texts.saved);
   const opened = await (await fleet.device('fay')).recover(PASSCODE, normalisePasscode(NEW_PIN));

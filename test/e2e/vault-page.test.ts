@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { Secret } from '#protocol/base';
@@ -118,7 +118,7 @@ describe('a person', () => {
       writeFileSync(join(documents, 'large.bin'), randomBytes(9_000_000));
       await page.getByLabel(texts.backUp.folder).setInputFiles(documents);
       backup = await download(page, texts.backUp.start);
-      await press(page, texts.done);
+      await press(page, texts.download.found);
       await page.getByText(/ at \d\d:\d\d · 2 files, 9.0 MB/).waitFor();
       await page.getByText('With your passcode or recovery code').waitFor();
 
@@ -241,7 +241,7 @@ it(
     await heading(page, texts.terminal.title);
     const words = await page.locator('main .words li').allInnerTexts();
     expect(await faultsOf(page)).toEqual([]);
-    await press(page, texts.passkey.use);
+    await press(page, texts.passkey.useTo(texts.terminal.action));
     const sealed = new URLSearchParams((await sent).postData() ?? '').get('sealed') ?? '';
     expect(Buffer.from(sealed, 'base64url').toString()).toMatch(/^age-encryption.org.v1\n-> X25519 /);
     await done.waitFor();
@@ -339,7 +339,7 @@ it.skipIf(!storeInstalled)(
     await give(next, 'bucket/laptop');
     await press(next, texts.store.find);
     await heading(next, texts.store.choose);
-    await next.getByRole('main').getByRole('button').click();
+    await next.getByRole('main').getByRole('button').first().click();
     await open(next, PIN);
     await press(next, texts.restore.start);
     await heading(next, texts.restore.done);
@@ -448,7 +448,7 @@ it(
 );
 
 it(
-  'a backup fails if its worker does not load, or if a file has changed since it was chosen',
+  'a backup fails if its worker does not load, and names a file that has changed since it was chosen',
   async () => {
     const page = await newDevice();
     await signIn(page, url, 'ingrid');
@@ -464,7 +464,9 @@ it(
 
     writeFileSync(join(folder, 'b'), 'after!');
     await press(page, texts.backUp.start);
-    await page.getByText(texts.failed.title).waitFor();
+    await page.getByText(texts.failed.unreadable(`${basename(folder)}/b`)).waitFor();
+    await page.getByLabel(texts.backUp.folder).setInputFiles(folder);
+    await download(page, texts.backUp.start);
   },
   BUSY_MS,
 );

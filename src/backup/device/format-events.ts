@@ -5,6 +5,12 @@ import { methodName } from './format.ts';
 
 /** Texts for the recovery methods for which the general sentences would be wrong. */
 const OWN_TEXTS: Readonly<Record<string, Partial<Record<AccountEvent['kind'], string>>>> = {
+  // An account without a passcode has a random one that nobody knows, and its events look the same.
+  [methodName(PASSCODE)]: {
+    registered: 'The backup key was stored in the vault.',
+    replaced: 'A new passcode was set.',
+    deleted: 'The backup key was deleted.',
+  },
   [methodName(CONTACTS)]: {
     registered: 'A recovery contact was added.',
     replaced: 'The recovery contacts were changed or renewed.',

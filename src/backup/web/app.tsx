@@ -2,7 +2,7 @@
  * The frame of the web client. It shows who is signed in, and the page that the address and the account's screen choose.
  * scripts/pages/vault.ts builds it.
  */
-import { type JSX, render } from 'preact';
+import { type ComponentChildren, type JSX, render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { openBrowserStores } from '#client/internal/browser';
 import { contactCardIn } from '../device/contacts/link.ts';
@@ -53,6 +53,9 @@ type Shown = () => JSX.Element;
 /** These pages run no task, so they are replaced as soon as the account's state needs another page. */
 const STATUS_PAGES: readonly Shown[] = [Overview, Account, RecordLost, Unavailable];
 
+/** These pages wait for the person or for time to pass, so they follow what other devices do meanwhile. */
+const REFRESHED_PAGES: readonly Shown[] = [...STATUS_PAGES, Security, Setup, StartOver];
+
 function pageFor({ state: { screen }, reading }: AccountView, hash: string): Shown {
   const [name = ''] = hash.slice(1).split('/');
   const page = Object.hasOwn(PAGES, name) ? PAGES[name as keyof typeof PAGES] : Overview;
@@ -75,7 +78,13 @@ function App() {
   useEffect(() => {
     start().then(setStartup, setFailed);
   }, []);
-  if (failed !== undefined) return <Loading failed={failed} />;
+  if (failed !== undefined) {
+    return (
+      <Loading failed={failed}>
+        <Button onClick={() => location.reload()}>{texts.failed.again}</Button>
+      </Loading>
+    );
+  }
   if (startup === undefined) return <Loading />;
   const { settings, session } = startup;
   if (session === undefined) {
@@ -96,7 +105,9 @@ async function start(): Promise<Startup> {
   await checkBrowser().catch((cause: unknown) => {
     throw new UserError(texts.failed.browser, { cause });
   });
-  const settings = await loadSettings();
+  const settings = await loadSettings().catch((cause: unknown) => {
+    throw new UserError(texts.failed.settings, { cause });
+  });
   // A download that another program is still reading is removed next time.
   void clearDownloads().catch(() => undefined);
   // A sign-in that failed leaves the person where they began, and says why.
@@ -161,7 +172,7 @@ function SignedIn({ session, onEnded }: SignedInProps) {
     chosen.current = { visit, page, stays: view.isChecked && !STATUS_PAGES.includes(page) };
   }
   const Shown = chosen.current?.page;
-  useRefreshing(reload, Shown !== undefined && STATUS_PAGES.includes(Shown));
+  useRefreshing(reload, Shown !== undefined && REFRESHED_PAGES.includes(Shown));
   if (view === undefined || Shown === undefined) return <Loading />;
   const { state, reading } = view;
   // These alerts stand above the page, because the account looks empty after a deletion or a fleet's restore.
@@ -214,11 +225,12 @@ function SignedIn({ session, onEnded }: SignedInProps) {
   );
 }
 
-function Loading({ failed }: { readonly failed?: unknown }) {
+function Loading({ failed, children }: { readonly failed?: unknown; readonly children?: ComponentChildren }) {
   return (
     <main class="page">
       <h1 class="unseen">{texts.brand}</h1>
       {failed === undefined ? <Busy text={texts.loading} /> : <Failure error={failed} />}
+      {children}
     </main>
   );
 }

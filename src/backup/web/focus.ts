@@ -23,6 +23,6 @@ export function keepFocus(root: HTMLElement): void {
     if (!isLost || first('.busy')) return;
     isLost = false;
     const previous = isUsable(focused) ? focused : undefined;
-    (first('[aria-invalid]') ?? previous ?? first('.field > input') ?? first('h1'))?.focus();
+    (first('[aria-invalid]') ?? previous ?? first('.field > :is(input, textarea)') ?? first('h1'))?.focus();
   }).observe(root, { subtree: true, childList: true, attributeFilter: ['disabled', 'hidden'] });
 }

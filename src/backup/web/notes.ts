@@ -30,11 +30,15 @@ export interface LastBackup {
   readonly bytes: number;
   /** The public owner key of the backup's key, as in the account's state. */
   readonly owner: string;
+  /** Set for a download, until the person says that they have the file. */
+  readonly isUnconfirmed?: boolean;
 }
 
 export const lastBackup = note<LastBackup>('last-backup');
 /** The name of a contact whose code was shown and not stored. */
 export const unsavedContact = note<string>('invitation');
+/** A random value that changes with each sign-out, so that the other tabs follow. */
+export const lastSignOut = note<string>('sign-out');
 /** The handle of the reset that was last requested here. */
 export const resetHandle = note<string>('reset-handle');
 

@@ -14,6 +14,7 @@ import { type Login, needsRefresh, refreshLogin } from '../device/login/openid.t
 import { recipientOf } from '../format/key.ts';
 import { now } from './clock.ts';
 import { secretOf } from './files/keys.ts';
+import { lastSignOut } from './notes.ts';
 import type { Settings } from './settings.ts';
 import { profileIn } from './settings.ts';
 import { beginSignIn, finishSignIn, type Pending } from './sign-in.ts';
@@ -21,6 +22,8 @@ import { texts } from './texts.ts';
 
 const LOGIN = 'login';
 const PENDING = 'sign-in';
+/** The person's last sign-out in this browser before the tab signed in. Another value means that they signed out since. */
+const LAST_SIGN_OUT = 'last-sign-out';
 
 /** How one call uses passkeys. */
 interface PasskeyUse {
@@ -38,7 +41,7 @@ export const isSignedOut = (error: unknown): boolean =>
 /** Sends the browser to the provider. */
 export async function signIn(settings: Settings): Promise<void> {
   const { clientKeyPair } = await stores();
-  const { to, pending } = await beginSignIn(settings, await clientKeyPair(), pageUrl());
+  const { to, pending } = await beginSignIn(settings, await clientKeyPair(), pageUrl()).catch(providerIsAway);
   // The provider sends people back to the page's address alone.
   saveInTab(PENDING, { ...pending, place: location.hash });
   location.assign(to);
@@ -56,11 +59,37 @@ export async function resume(settings: Settings): Promise<Session | undefined> {
   if (pending !== undefined && back.searchParams.has('state')) {
     // A reload must not show the provider the same code again.
     history.replaceState(undefined, '', `${pageUrl()}${pending.place}`);
-    saveLogin(await finishSignIn(settings, await clientKeyPair(), pending, back));
+    const login = await finishSignIn(settings, await clientKeyPair(), pending, back).catch(providerIsAway);
+    saveLogin(login);
+    saveInTab(LAST_SIGN_OUT, lastSignOut.read(login) ?? '');
   }
   const login = loadLogin();
   if (login?.subject === undefined) return undefined;
+  if (hasSignedOutSince(login)) {
+    sessionStorage.clear();
+    return undefined;
+  }
+  followSignOut(login);
   return new Session(settings, login, login.subject, await clientKeyPair());
+}
+
+export const isSignedIn = (): boolean => loadLogin() !== undefined;
+
+const hasSignedOutSince = (login: Login): boolean =>
+  (lastSignOut.read(login) ?? '') !== (loadFromTab(LAST_SIGN_OUT) ?? '');
+
+/** Reloads the page when another tab signs out, which drops all keys from memory. */
+function followSignOut(login: Login): void {
+  const check = () => {
+    // A tab that signs out itself has no login any more, and is on its way to the provider.
+    if (!isSignedIn() || !hasSignedOutSince(login)) return;
+    sessionStorage.clear();
+    location.reload();
+  };
+  // A page that the browser has put to sleep misses `storage`.
+  for (const event of ['storage', 'focus']) window.addEventListener(event, check);
+  // The Back button can bring a page back with its memory, also after a sign-out.
+  window.addEventListener('pageshow', () => hasSignedOutSince(login) && location.reload());
 }
 
 export class Session {
@@ -121,7 +150,7 @@ export class Session {
   }
 
   /**
-   * Signs out here, and at the provider. The browser forgets the owner key too, unless the person has begun something
+   * Signs out in all tabs, and at the provider. The browser forgets the owner key too, unless the person has begun something
    * that only this browser can finish.
    */
   async signOut(): Promise<void> {
@@ -132,10 +161,12 @@ export class Session {
       if (isUnfinished || (await this.account.ownerKeys()).some(({ hasSealedKey }) => hasSealedKey)) return;
       await this.account.signOut({ accept: ['keys-on-device'] });
     };
+    const tellOtherTabs = async () => lastSignOut.save(this, crypto.randomUUID());
     const { endAt } = this.#login;
     // A storage that fails must not keep the person signed in.
     await forget().catch(() => undefined);
     sessionStorage.clear();
+    await tellOtherTabs().catch(() => undefined);
     if (endAt === undefined) location.reload();
     else location.assign(endAt);
   }

@@ -6,14 +6,9 @@
 import type { Check } from '#client';
 import { CHECK_SUMMARIES } from '#client/internal';
 import { type Code, type HoldfastError, sentence } from '#protocol/base';
-import {
-  describeItem,
-  describeSeconds,
-  describeThreshold,
-  methodName,
-  shortRecipient,
-} from '../device/format.ts';
+import { describeItem, methodName, shortRecipient } from '../device/format.ts';
 import { describeEvent, TIME_UNKNOWN } from '../device/format-events.ts';
+import { contactTexts } from './texts/contacts.ts';
 import { fileTexts } from './texts/files.ts';
 import { counted, filesAndSize, fullDate, time } from './texts/format.ts';
 import { newKeyTexts } from './texts/new-key.ts';
@@ -25,6 +20,16 @@ const guesses = (count: number): string => counted(count, 'guess', 'guesses');
 
 const NO_QUORUM = 'The vault cannot be reached. Nothing is lost. Try again soon.';
 const VAULT_FULL = 'The vault has no room for this. Contact support.';
+
+const FIRST_UNLOCK = 'First, confirm that it is you.';
+
+/** Says what a check of the servers found. A check's own message is for developers. */
+function describeCheck({ name, result }: Check): string {
+  if (result === 'passed') return CHECK_SUMMARIES[name];
+  if (result === 'skipped') return `Not checked: ${CHECK_SUMMARIES[name]}`;
+  if (name === 'simulated') return 'The servers keep their secrets in software, without security hardware.';
+  return `Not confirmed: ${CHECK_SUMMARIES[name]}`;
+}
 
 /** The problems of which the page can say more than `BackupAccount` does. */
 const problems: Partial<Record<Code, string>> = {
@@ -42,6 +47,7 @@ const problems: Partial<Record<Code, string>> = {
 };
 
 export const texts = {
+  ...contactTexts,
   ...fileTexts,
   ...newKeyTexts,
   problems,
@@ -52,6 +58,7 @@ export const texts = {
   saved: 'Change saved',
   cancelled: 'Request cancelled',
   later: 'Not now',
+  back: 'Back',
   home: 'Home',
   signOut: 'Sign out',
   show: 'Show',
@@ -82,6 +89,7 @@ export const texts = {
       hint: 'At least 6 digits, or 8 characters',
       repeat: 'Repeat it',
       differs: 'They do not match.',
+      replace: 'Replace my passcode',
       strength: 'Strength',
       rating: (guessesNeeded: number) => (guessesNeeded >= 1e10 ? 'Very strong' : 'Good'),
     },
@@ -95,8 +103,8 @@ export const texts = {
     code: {
       title: 'Write down your recovery code',
       lead: 'It opens your backups if you forget your passcode. You see it only now.',
-      notYet: 'It works only after the next step.',
-      replaces: 'It replaces your old code only after the next step.',
+      notYet: 'This code does not work yet. It will once you have typed a part of it on the next page.',
+      replaces: 'Your old code keeps working until you have typed a part of this one on the next page.',
       label: 'Your recovery code',
       copy: 'Copy',
       copied: 'Copied',
@@ -105,6 +113,8 @@ export const texts = {
       paper: (name: string, address: string) => `Opens the backups of ${name} at ${address}`,
       skipped: 'If you forget your passcode, nobody can open your backups.',
       skipAnyway: 'Skip anyway',
+      skipAnd: (action: string) => `${action} without a code`,
+      replace: 'Replace my recovery code',
     },
     check: {
       title: 'Check your paper',
@@ -121,7 +131,9 @@ export const texts = {
     last: 'Last backup',
     lastWas: (last: { readonly atMs: number; readonly files: number; readonly bytes: number }) =>
       `${time(last.atMs)} · ${filesAndSize(last)}`,
-    ofEarlierKey: 'It was made with an earlier key. Back up again.',
+    unconfirmed: 'It was a download, and this page cannot see whether your browser saved it.',
+    ofEarlierKey:
+      'It was made before your key was replaced. If you have also reset your key since, only the printed key of that time opens it. Back up again.',
     ofLostKey: 'It was made with a key that your account no longer has. Only the printed key opens it.',
     never: 'None from this browser yet',
     canOpen: 'You can get back in',
@@ -130,9 +142,14 @@ export const texts = {
     checkedAt: (atMs: number) => `Last checked on ${time(atMs)}`,
     cannotOpen: 'You cannot get back in here',
     methods: (names: readonly string[]) => `With your ${either.format(names).toLowerCase()}`,
+    resetRequested: 'You have requested a reset',
+    unlessFound: (names: readonly string[]) =>
+      `If you still find your ${either.format(names).toLowerCase()}, unlock instead. That keeps your backups.`,
     fewer: (left: number) => `After a repair, you have ${guesses(left)} until you next type your passcode.`,
     locked: 'Your passcode is locked for good',
     usedUp: 'All guesses are used',
+    whoGuessed:
+      'If it was not you who typed the wrong passcodes, somebody else can sign in as you. Change the password that you sign in with.',
     recordLost: 'Your passcode does not work now',
     unsettled: (missing: number | undefined) =>
       `${missing === undefined ? 'Still checking' : `With ${counted(missing, 'server')} offline, we cannot tell`} whether the last guess was right. If not, your passcode is locked for good.`,
@@ -152,7 +169,7 @@ export const texts = {
 
   verify: {
     title: 'Confirm that it is you',
-    lead: 'This change needs an unlock from the last five minutes.',
+    lead: 'More than five minutes have passed, so this change asks again.',
   },
 
   reminder: {
@@ -168,7 +185,7 @@ export const texts = {
 
   printedKey: {
     title: 'Your backup key',
-    lead: 'Print it and lock it away. It unlocks a new device without a guess.',
+    lead: 'These characters open your backups without your passcode. Print them, and lock the sheet away.',
     qr: 'The key as a QR code',
     named: (recipient: string) => `Name of this key: ${shortRecipient(recipient)}`,
     date: (atMs: number) =>
@@ -178,7 +195,7 @@ export const texts = {
     earlier: 'An earlier key, for older backups',
     warnings: [
       'Whoever has it opens your backups without the vault, and without your sign-in.',
-      'A thief with one of your devices cannot void it for the backups made so far. But they can delete those backups, or replace your key. Later backups then need a new printout.',
+      'The backups that this sheet opens today will always open with it, even if one of your devices is stolen. But a thief can delete those backups, or replace your key. Later backups then need a new sheet.',
     ],
   },
 
@@ -190,12 +207,16 @@ export const texts = {
     },
     use: { passcode: 'Use passcode', recoveryCode: 'Use recovery code', key: 'Use printed key' },
     left: (left: number) => `${guesses(left)} left`,
+    lastGuess: 'This is your last guess. If it is wrong, your passcode is locked for good.',
+    keyHint: 'Four lines of four groups, as on your sheet',
     working: 'Checking',
     wait: (atMs: number) => `Try again on ${time(Math.ceil(atMs / 60_000) * 60_000)}.`,
     locked: 'Your passcode is locked for good.',
     otherKey:
       'This is not the current key of your account. Either it is mistyped, or your key was replaced after you printed it.',
     forgot: 'Forgot passcode?',
+    instead: (names: readonly string[]) =>
+      `Use your ${either.format([...names, 'printed key'])} instead. That keeps your backups, and you can then choose a new passcode in Settings.`,
     none: 'Have none of these?',
   },
 
@@ -225,10 +246,17 @@ export const texts = {
     cancelled: 'Cancelled. Nothing was saved.',
     noQuorum: NO_QUORUM,
     browser: 'This browser is too old, or blocks site data. Try another.',
+    settings:
+      'This page could not load its settings. Check your connection. If that does not help, contact support.',
+    notAllowed:
+      'Your browser does not let this page use that folder. Allow it, or choose a different folder.',
+    unreadable: (name: string) =>
+      `${name} was changed, moved or deleted after you chose it. Choose it again.`,
     script: 'A part of this page did not load. Check your connection, and try again.',
     full: 'Your browser ran out of space. Try a normal window, or fewer files.',
     unfinished: 'The connection broke. Try again to finish.',
-    superseded: 'Backups were just turned on elsewhere. Unlock as you chose there.',
+    superseded: 'Backups were just turned on elsewhere',
+    supersededLead: 'Unlock as you chose there. Any passcode or recovery code from this page does not work.',
     changed: 'Your account has changed meanwhile. Reload this page.',
     late: 'Nothing is pending any more. It was cancelled already, or has taken effect: see the history in your settings.',
     /** What is wrong with something that the person typed. Another language tells it from code and evidence. */
@@ -245,9 +273,10 @@ export const texts = {
       `Of the ${nodes} servers, ${threshold} together could guess your passcode without limit. Fewer learn nothing.`,
     pinned: 'Whoever runs this page chose them.',
     checked: 'What was checked',
-    check: ({ name, result, message }: Check) => (result === 'passed' ? CHECK_SUMMARIES[name] : message),
+    check: describeCheck,
     number: 'Safety number',
-    compare: 'It is public, and the same for everybody here.',
+    compare: 'It is public, and the same for everybody here. The page that checks this vault asks for it.',
+    copy: 'Copy the number',
   },
 
   mustMove: 'Your key is on servers that will be shut down. It must move before you can change anything.',
@@ -260,62 +289,27 @@ export const texts = {
   },
   /** Each change: its title, what it means, and the button below the passcode. */
   change: {
-    passcode: { title: 'Change your passcode', lead: 'First, unlock.', action: 'Continue' },
-    code: { title: 'Make a recovery code', lead: 'First, unlock.', action: 'Continue' },
-    passkey: { title: 'Add a passkey', lead: 'First, unlock.', action: 'Continue' },
-    print: { title: 'Print your key', lead: 'First, unlock.', action: 'Continue' },
-    contacts: { title: 'Recovery contacts', lead: 'First, unlock.', action: 'Continue' },
+    passcode: { title: 'Change your passcode', lead: FIRST_UNLOCK, action: 'Continue' },
+    code: { title: 'Make a recovery code', lead: FIRST_UNLOCK, action: 'Continue' },
+    passkey: { title: 'Add a passkey', lead: FIRST_UNLOCK, action: 'Continue' },
+    print: { title: 'Print your key', lead: FIRST_UNLOCK, action: 'Continue' },
+    contacts: { title: 'Recovery contacts', lead: FIRST_UNLOCK, action: 'Continue' },
     object: {
       title: 'Cancel the request',
       lead: 'If it was not yours, somebody else can sign in as you, so change your account’s password.',
       action: 'Cancel request',
     },
     move: { title: 'Move to the new vault', lead: 'Your passcode stays the same.', action: 'Move my key' },
-    unkey: { title: 'Remove a passkey', lead: 'It will open nothing any more.', action: 'Remove it' },
+    unkey: { title: 'Remove a passkey', lead: 'It will no longer open your backups.', action: 'Remove it' },
     delete: {
       title: 'Delete your key',
-      lead: 'Your passcode, recovery code, passkeys and contacts will stop working, for good. Only a printed key, or a device that has kept the key, will still open your backups.',
+      lead: 'Your key is the secret that opens your backups. Your passcode, recovery code, passkeys and contacts will stop working, for good. Only a printed key, or a device that has kept the key, will still open your backups.',
       action: 'Delete my key',
     },
   },
-  contacts: {
-    title: 'Recovery contacts',
-    lead: 'Name up to five people who can help if you forget your passcode. They cannot open your backups.',
-    rule: (needed: number, of: number, seconds: number) =>
-      `${needed} of ${of} must help. Then a recovery waits ${describeSeconds(seconds)}, so that you can stop it.`,
-    earlier: 'Your earlier contacts open only an earlier key. A new contact replaces them.',
-    name: 'Name of a new contact',
-    together: (needed: number) => `From now on, ${needed} must help together`,
-    add: 'Add contact',
-    give: (name: string) => `Give this to ${name}`,
-    giveLead: 'Let them scan it, or send the link, or print it. You see it only now.',
-    given: 'They have it',
-    notYet: 'This code is not active until you press “They have it”.',
-    unsaved: (name: string) =>
-      `You did not finish adding ${name}, so that code is not active. Add them again.`,
-    understood: 'OK',
-    remove: (name: string) => `Remove ${name}?`,
-    replace: (name: string) => `Replace the code of ${name}?`,
-    codeEnds: 'The code that they have stops working.',
-    changed: 'Your contacts were changed elsewhere, so nobody was removed. This is the list now.',
-    about: (owner: string | undefined, service: string, date: string | undefined) =>
-      `Helps ${owner ?? 'its owner'} back into their backups at ${service}${date ? ` · Made on ${fullDate(Date.parse(`${date}T12:00`))}` : ''}`,
-    intact: 'The code is complete, with no typing errors.',
-    damaged: 'This link is damaged',
-    damagedLead: 'Its code is incomplete or mistyped. Ask the person who gave it to you for a new one.',
-    qr: 'The link as a QR code',
-    copy: 'Copy link',
-    keep: 'You are a recovery contact',
-    keepLead:
-      'Keep this. Give it back only when the person who gave it to you asks, and you are sure that it is them.',
-    ask: 'Ask my contacts',
-    askLead: 'Ask them for the code or link that you gave them.',
-    code: 'A contact’s code or link',
-    waiting: (untilMs: number) => `Asked. Continue in this browser on ${time(untilMs)}, with the same codes.`,
-  },
   terminal: {
     title: 'A command asks for your key',
-    lead: 'It opens all your backups. Go on only if you started the command, and it shows these words.',
+    lead: 'It opens your backups. Go on only if you started the command, and it shows these words.',
     action: 'Give it the key',
     unknown: 'This address is incomplete. Copy all of it.',
   },
@@ -325,6 +319,8 @@ export const texts = {
     defaultName: (count: number) => (count === 1 ? 'My passkey' : `My passkey ${count}`),
     add: 'Add passkey',
     use: 'Use passkey',
+    /** For a button that does more than unlock. */
+    useTo: (action: string) => `${action} with a passkey`,
     working: 'Follow your browser’s prompts',
     made: 'One more step: confirm your new passkey.',
     check: 'Confirm passkey',
@@ -335,7 +331,6 @@ export const texts = {
   /** The CLI uses the same words for these. */
   method: methodName,
   item: describeItem,
-  threshold: describeThreshold,
   event: describeEvent,
   time: (ms: number) => (ms === 0 ? TIME_UNKNOWN : time(ms)),
 };

@@ -1,6 +1,6 @@
 /** Follows a `BackupAccount`, and provides what the pages show of it. */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { AccountOverview, AccountReading, AccountState } from '#client';
+import type { AccountMethod, AccountOverview, AccountReading, AccountState } from '#client';
 import { mayAskForPasscode } from '../device/account/reminder.ts';
 import { migrateNotes } from './notes.ts';
 import { isSignedOut, type Session } from './session.ts';
@@ -89,6 +89,22 @@ export const isUnlocked = ({ screen, needsUnlock }: AccountState): boolean => sc
 /** Tells whether the person has a passcode, and no guess left at it. */
 export const isUsedUp = ({ reading }: AccountView): boolean =>
   reading?.passcode?.state === 'locked' || reading?.passcode?.state === 'last-guess';
+
+/** Tells whether the account was just read, and shows no danger. Only then may anything be green. */
+export const isAllWell = (view: AccountView): boolean =>
+  view.isChecked &&
+  view.state.problem === undefined &&
+  view.state.methods.length > 0 &&
+  view.reading?.resetAtMs === undefined &&
+  !view.state.alerts.some(({ isUrgent }) => isUrgent) &&
+  !isUsedUp(view) &&
+  !mayBeForgotten(view.state);
+
+/** Lists the kinds of the account's recovery methods that this page can use. */
+export const usableMethods = (view: AccountView): readonly AccountMethod['kind'][] =>
+  [...new Set(view.state.methods.map(({ kind }) => kind))].filter(
+    (kind) => kind !== 'passkey' || relyingPartyOf(view) !== undefined,
+  );
 
 /** Returns the domain of the passkeys that this page may ask for, if the account has any. */
 export const relyingPartyOf = ({ overview }: AccountView): string | undefined =>

@@ -198,9 +198,9 @@ test('the history tells a rotation from a change of the passcode', async () => {
   }
   const lines = readableEvents((await laptop.run(readStatus)).history).map(describeEvent);
   expect(lines.filter((line) => !line.includes('opened'))).toEqual([
-    'The passcode was changed.',
+    'A new passcode was set.',
     'The backup key was replaced, with a new passcode.',
-    'The passcode was changed.',
-    'A passcode was added.',
+    'A new passcode was set.',
+    'The backup key was stored in the vault.',
   ]);
 });

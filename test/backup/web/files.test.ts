@@ -23,10 +23,10 @@ describe('readFiles', () => {
     expect(await readAll(files)).toEqual(expected);
   });
 
-  it.each([3, 5])('fails if a file of 4 bytes had %i when it was chosen', async (value) => {
+  it.each([3, 5])('names a file of 4 bytes that had %i when it was chosen', async (value) => {
     const changed = Object.defineProperty(new File(['abcd'], 'a'), 'size', { value });
     const files = [changed, new File(['efg'], 'b')].map((file) => ({ path: file.name, file }));
-    await expect(readAll(files)).rejects.toThrow(/size/);
+    await expect(readAll(files)).rejects.toMatchObject({ path: 'a' });
   });
 });
 

@@ -38,12 +38,12 @@ it('the history names a reset, its cancellation, and the passcode after it', () 
     event('registered', 1, { generation: 1 }),
   ];
   expect(readableEvents(events).map(describeEvent)).toEqual([
-    'The passcode was changed.',
-    'A passcode was added.',
+    'A new passcode was set.',
+    'The backup key was stored in the vault.',
     'The account was reset: its key was deleted after the waiting time.',
     'Somebody asked to reset or delete the account.',
     'The owner cancelled a reset or a deletion of the account.',
     'Somebody asked to reset or delete the account.',
-    'A passcode was added.',
+    'The backup key was stored in the vault.',
   ]);
 });

@@ -21,6 +21,15 @@ export interface AccountEvent extends Omit<SeenEvent, 'seen'> {
   readonly nodes: readonly string[];
 }
 
+/** The nodes record a passcode as `replaced` if the account was deleted or reset before. */
+const HIDDEN_FOR_STAND_IN: readonly SeenEvent['kind'][] = [
+  'registered',
+  'replaced',
+  'guess',
+  'locked',
+  'erased',
+];
+
 /** Lists the account's events, the newest first. It leaves out those of a passcode that nobody knows. */
 export function historyOf({
   fleet,
@@ -31,9 +40,7 @@ export function historyOf({
   const standIn = registration && isStandIn(registration) ? registration.digest : undefined;
   const nodeOf = (id: string): string => fleet.nodes.find((node) => node.id === id)?.name ?? id;
   return events
-    .filter(
-      ({ kind, digest }) => digest !== standIn || !['registered', 'guess', 'locked', 'erased'].includes(kind),
-    )
+    .filter(({ kind, digest }) => digest !== standIn || !HIDDEN_FOR_STAND_IN.includes(kind))
     .map(({ seen, method, ...event }) => {
       // Another passkey may have had this slot before.
       const { passkey } =

@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { useId, useState } from 'preact/hooks';
 import { texts } from '../texts.ts';
 
-interface FieldProps {
+export interface FieldProps {
   readonly label: string;
   readonly hint?: string | undefined;
   readonly error?: string | undefined;
@@ -36,25 +36,38 @@ export function Field(props: FieldProps) {
         autoComplete={autoComplete}
         autoCapitalize="none"
         spellcheck={false}
-        {...((error || hint) && { 'aria-describedby': `${id}-about` })}
-        {...(error && { 'aria-invalid': true })}
+        {...describedBy({ id, error, hint })}
         {...(type === 'text' ? { type } : { type })}
         disabled={props.disabled ?? false}
         required
       />
-      {error ? (
-        <p class="error" id={`${id}-about`} role="alert" key="error">
-          {error}
-        </p>
-      ) : (
-        hint && (
-          <p class="hint" id={`${id}-about`}>
-            {hint}
-          </p>
-        )
-      )}
+      <About id={id} error={error} hint={hint} />
     </div>
   );
+}
+
+/** What is said below the control with this id. */
+type AboutProps = Pick<FieldProps, 'error' | 'hint'> & { readonly id: string };
+
+/** Returns the attributes that tie a control to its `About`. */
+export const describedBy = ({ id, error, hint }: AboutProps) => ({
+  ...((error || hint) && { 'aria-describedby': `${id}-about` }),
+  ...(error && { 'aria-invalid': true }),
+});
+
+export function About({ id, error, hint }: AboutProps) {
+  if (error) {
+    return (
+      <p class="error" id={`${id}-about`} role="alert" key="error">
+        {error}
+      </p>
+    );
+  }
+  return hint ? (
+    <p class="hint" id={`${id}-about`}>
+      {hint}
+    </p>
+  ) : null;
 }
 
 /** A field that nobody reads over a shoulder, unless the person wants to see it. */

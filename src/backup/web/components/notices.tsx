@@ -9,13 +9,14 @@ import type { AccountAlert } from '#client';
 import type { Tone } from '#platform/web-ui';
 import { mayAskForPasscode } from '../../device/account/reminder.ts';
 import { now } from '../clock.ts';
-import { resetHandle, unsavedContact } from '../notes.ts';
+import { unsavedContact } from '../notes.ts';
 import { errorOfProblem, requireDone } from '../results.ts';
 import { texts } from '../texts.ts';
 import { isUnlocked, isUsedUp } from '../use-account.ts';
 import { type Place, useApp } from './context.ts';
 import { Go } from './go.tsx';
-import { Button, CopyButton, Notice } from './page.tsx';
+import { isOwnReset, ResetLink, WithdrawReset } from './own-reset.tsx';
+import { Button, Notice } from './page.tsx';
 import { Failure, useTask } from './task.tsx';
 
 const strings = texts.overview;
@@ -44,54 +45,54 @@ function linksOf(alert: AccountAlert): readonly Link[] {
   const mayRotate = alert.actions.includes('reportLostDevice') || alert.kind === 'key-given-out';
   if (alert.kind !== 'pending-change' || !alert.isOwn)
     return LINKS[alert.kind] ?? (mayRotate ? [[texts.lost.title, 'lost-device']] : []);
-  if (alert.actions.includes('finishReset')) return [[texts.next, 'anew'], CANCEL];
   const isAnswered = alert.change === 'recovery' && alert.effectiveAtMs <= now();
   return isAnswered ? [[texts.next, 'ask-contacts'], CANCEL] : [CANCEL];
 }
 
 export function Alerts({ alerts }: { readonly alerts: readonly AccountAlert[] }) {
-  const { account, session } = useApp();
-  const handle = resetHandle.read(session);
+  const { account } = useApp();
   const task = useTask();
   const dismiss = (id: string) =>
     task.run(() => account.dismiss(id).then((result) => void requireDone(result)));
+  // The nodes still list the requests that the person has withdrawn. Only the latest one counts.
+  const latestReset = alerts.findLast(isOwnReset);
+  const shown = alerts.filter((alert) => !isOwnReset(alert) || alert === latestReset);
   return (
     <>
-      {alerts.map((alert) => (
-        <Advice
-          key={alert.id}
-          tone={alert.isUrgent ? 'bad' : 'info'}
-          text={alert.message}
-          links={linksOf(alert)}
-        >
-          {alert.kind === 'pending-change' && alert.isOwn && alert.change !== 'recovery' && handle && (
-            <ResetLink handle={handle} />
-          )}
-          {alert.actions.includes('dismiss') && (
-            <Button onClick={() => dismiss(alert.id)}>
-              {hasConflicts(alert) ? strings.acceptConflicts : strings.dismiss}
-            </Button>
-          )}
-        </Advice>
-      ))}
+      {shown.map((alert) =>
+        alert === latestReset ? (
+          <OwnReset key={alert.id} alert={alert} />
+        ) : (
+          <Advice key={alert.id} tone={toneOf(alert)} text={alert.message} links={linksOf(alert)}>
+            {alert.actions.includes('dismiss') && (
+              <Button onClick={() => dismiss(alert.id)}>
+                {hasConflicts(alert) ? strings.acceptConflicts : strings.dismiss}
+              </Button>
+            )}
+          </Advice>
+        ),
+      )}
       <Failure error={task.error} />
     </>
   );
 }
 
-/**
- * The link that finishes a reset in any browser. Safari clears a site's storage after a week, which is the usual wait.
- * The handle is in the fragment, which browsers send to no server.
- */
-function ResetLink({ handle }: { readonly handle: string }) {
-  const link = `${location.origin}${location.pathname}#anew/${handle}`;
+const toneOf = ({ isUrgent }: AccountAlert): Tone => (isUrgent ? 'bad' : 'info');
+
+function OwnReset({ alert }: { readonly alert: AccountAlert }) {
+  const { reading, state } = useApp();
+  const canCancel = state.actions.includes('cancelPendingChanges');
+  if (reading?.resetAtMs === undefined) {
+    if (canCancel) return <Advice tone="info" text={alert.message} links={[CANCEL]} />;
+    return <Advice tone="info" text={texts.anew.withdrawn} />;
+  }
   return (
-    <>
-      <p>
-        <a href={link}>{texts.anew.link}</a> {texts.anew.keepLink}
-      </p>
-      <CopyButton text={link} label={texts.anew.copyLink} />
-    </>
+    <Advice tone={toneOf(alert)} text={alert.message}>
+      <ResetLink />
+      {alert.actions.includes('finishReset') && <Go to="anew">{texts.next}</Go>}
+      {!canCancel && <Go to="change/object">{texts.anew.unlock}</Go>}
+      <WithdrawReset />
+    </Advice>
   );
 }
 
@@ -122,6 +123,7 @@ export function Notices() {
       {reading?.passcode?.state === 'last-guess' && (
         <Advice tone="warn" text={strings.unsettled(overview?.guesses?.lockAwaits?.missing)} />
       )}
+      {isUsedUp(app) && <Advice tone="bad" text={strings.whoGuessed} />}
       {isUsedUp(app) && canOpen && <Go to="change/passcode">{strings.choose}</Go>}
       {!canOpen && actions.includes('requestReset') && <Go to="anew">{texts.anew.title}</Go>}
       {guessesLeft !== undefined && overview?.guesses?.guessesSkipped && (
@@ -136,7 +138,7 @@ export function NoCode() {
   const app = useApp();
   const { methods } = app.state;
   const lacksCode = methods.length > 0 && !methods.some(({ kind }) => kind === 'recovery-code');
-  const hasWorse = isUsedUp(app) || app.reading?.unmoved !== 'nothing';
+  const hasWorse = isUsedUp(app) || app.reading?.resetAtMs !== undefined || app.reading?.unmoved !== 'nothing';
   return lacksCode && !hasWorse ? <Advice tone="warn" text={strings.noCode} links={[NEW_CODE]} /> : null;
 }
 

@@ -35,6 +35,9 @@ export function StoredBackups({ onChosen, onCancel }: StoredBackupsProps) {
           {strings.backup(backup.timeMs, backup.bytes)}
         </Button>
       ))}
+      <Button kind="quiet" onClick={() => setFound(undefined)}>
+        {texts.back}
+      </Button>
     </Actions>
   );
 }

@@ -3,7 +3,8 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { HoldfastError } from '#protocol/base';
-import { isSignedOut } from '../session.ts';
+import { UnreadableFile } from '../files/read-files.ts';
+import { isSignedIn, isSignedOut } from '../session.ts';
 import { texts } from '../texts.ts';
 import { Actions, Busy, Notice } from './page.tsx';
 
@@ -36,7 +37,8 @@ export function useTask(): Task {
 export function useWarningOnLeave(warns: boolean): void {
   useEffect(() => {
     if (!warns) return undefined;
-    const warn = (event: BeforeUnloadEvent) => event.preventDefault();
+    // A warning must not keep a page open after a sign-out.
+    const warn = (event: BeforeUnloadEvent) => isSignedIn() && event.preventDefault();
     window.addEventListener('beforeunload', warn);
     return () => window.removeEventListener('beforeunload', warn);
   }, [warns]);
@@ -53,6 +55,8 @@ const { failed } = texts;
 function messageOf(error: unknown): string {
   if (error instanceof UserError) return error.message;
   if (isSignedOut(error)) return texts.welcome.again;
+  if (error instanceof UnreadableFile) return failed.unreadable(error.path);
+  if (error instanceof DOMException && error.name === 'NotAllowedError') return failed.notAllowed;
   if (error instanceof DOMException && error.name === 'QuotaExceededError') return failed.full;
   if (error instanceof DOMException && error.name === 'AbortError') return failed.cancelled;
   if (!(error instanceof HoldfastError)) return failed.title;
@@ -62,7 +66,7 @@ function messageOf(error: unknown): string {
 
 export function Failure({ error }: { readonly error: unknown }) {
   if (error === undefined) return null;
-  const cause = error instanceof UserError ? error.cause : error;
+  const cause = error instanceof UserError || error instanceof UnreadableFile ? error.cause : error;
   const details = cause instanceof Error ? cause.message : undefined;
   return (
     <div role="alert">

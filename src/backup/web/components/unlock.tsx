@@ -4,10 +4,11 @@ import { useState } from 'preact/hooks';
 import type { UnlockMethod } from '#client';
 import { errorOf } from '../results.ts';
 import { texts } from '../texts.ts';
-import { isUsedUp, relyingPartyOf } from '../use-account.ts';
+import { isUsedUp, relyingPartyOf, usableMethods } from '../use-account.ts';
 import { useApp } from './context.ts';
 import { SecretField, useKeypad } from './field.tsx';
 import { Go } from './go.tsx';
+import { KeyField } from './key-field.tsx';
 import { Button, Form, Notice, Page } from './page.tsx';
 import { TaskActions, UserError, useTask, WrongInput } from './task.tsx';
 
@@ -26,8 +27,9 @@ export interface Unlocked {
 }
 
 interface UnlockProps {
+  /** What the unlock leads to. Each button that unlocks says it. */
   readonly action: string;
-  /** Styles the button as destructive. */
+  /** Styles those buttons as destructive. */
   readonly destroys?: boolean;
   /** A key from before the current one is enough, and so is a printed key while the vault is unavailable. */
   readonly takesEarlierKey?: boolean;
@@ -49,6 +51,7 @@ export function Unlock({
   const relyingParty = relyingPartyOf(app);
   const [chosen, setChosen] = useState(first);
   const [typed, setTyped] = useState('');
+  const [isForgotten, setForgotten] = useState(false);
   const keypad = useKeypad();
   const task = useTask();
 
@@ -90,8 +93,16 @@ export function Unlock({
     setTyped('');
     task.clear();
   };
+  // Offer the other methods before a reset, which loses the backups.
+  const forget = () => {
+    choose(reading?.hasRecoveryCode ? 'recoveryCode' : 'key')();
+    setForgotten(true);
+  };
+  const others = usableMethods(app).filter((kind) => kind !== 'passcode');
   const wrong = field && task.error instanceof WrongInput ? task.error.message : undefined;
   const waits = isPasscode && state.retryAtMs ? strings.wait(state.retryAtMs) : undefined;
+  const error = [wrong, waits].filter(Boolean).join(' ') || undefined;
+  const actionKind = destroys ? 'danger' : 'primary';
   const restored =
     isPasscode && state.alerts.find((alert) => alert.kind === 'fleet-restored' && alert.snapshot);
   return (
@@ -105,16 +116,24 @@ export function Unlock({
                 ? strings.locked
                 : texts.overview.unsettled(overview?.guesses?.lockAwaits?.missing)}
             </p>
+            <p>{texts.overview.whoGuessed}</p>
             {state.methods.length === 0 && <p>{texts.overview.lockedOut}</p>}
           </Notice>
         </div>
       )}
       {restored && <Notice tone="warn">{restored.message}</Notice>}
-      {field && (
+      <div role="status" class="unless-empty">
+        {isPasscode && state.guessesLeft === 1 && <Notice tone="bad">{strings.lastGuess}</Notice>}
+        {isForgotten && !isPasscode && (
+          <Notice tone="info">{strings.instead(others.map((kind) => texts.method({ kind })))}</Notice>
+        )}
+      </div>
+      {field === 'key' && <KeyField error={error} value={typed} onType={setTyped} disabled={task.busy} />}
+      {field && field !== 'key' && (
         <SecretField
           label={strings.label[field]}
           hint={isPasscode ? strings.left(state.guessesLeft ?? 0) : undefined}
-          error={[wrong, waits].filter(Boolean).join(' ') || undefined}
+          error={error}
           value={typed}
           onType={setTyped}
           isNumeric={isPasscode && keypad.isNumeric}
@@ -125,16 +144,16 @@ export function Unlock({
       )}
       <TaskActions task={wrong ? { ...task, error: undefined } : task} working={strings.working}>
         {field && (
-          <Button kind={destroys ? 'danger' : 'primary'} disabled={waits !== undefined}>
+          <Button kind={actionKind} disabled={waits !== undefined}>
             {action}
           </Button>
         )}
         {relyingParty && (
           <Button
-            kind={field ? undefined : 'primary'}
+            kind={field && !destroys ? undefined : actionKind}
             onClick={() => task.run(() => unlock({ passkey: true }))}
           >
-            {texts.passkey.use}
+            {action === texts.next ? texts.passkey.use : texts.passkey.useTo(action)}
           </Button>
         )}
         {fields
@@ -147,9 +166,14 @@ export function Unlock({
         {overview?.methods.some(({ method }) => method.kind === 'contacts') && (
           <Go to="ask-contacts">{texts.contacts.ask}</Go>
         )}
-        {state.owner && (
+        {isPasscode && (
+          <Button kind="quiet" onClick={forget}>
+            {strings.forgot}
+          </Button>
+        )}
+        {state.owner && !isPasscode && (
           <Go kind="quiet" to="anew">
-            {hasPasscode ? strings.forgot : strings.none}
+            {strings.none}
           </Go>
         )}
       </TaskActions>

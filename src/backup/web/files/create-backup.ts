@@ -17,7 +17,7 @@ import { texts } from '../texts.ts';
 import { BackgroundSha256 } from './background-sha256.ts';
 import { BlockChecksum } from './block-checksum.ts';
 import { bytesIn, type ChosenFile, countFiles } from './chosen.ts';
-import { downloadTar, openStage } from './downloads.ts';
+import { type Download, downloadTar, openStage } from './downloads.ts';
 import { chooseFolder, directoryTarget } from './folders.ts';
 import { secretOf } from './keys.ts';
 import { readFiles } from './read-files.ts';
@@ -38,8 +38,8 @@ export interface Saved {
   readonly owner: string;
   readonly place: string;
   readonly bytes: number;
-  /** The browser does not tell the page when it has saved a download. */
-  readonly isDownload?: true;
+  /** Set if the backup is saved only if the browser accepts this download. */
+  readonly download?: Download;
 }
 
 /** Saves into a folder that the person chooses, or among the downloads if the browser has no such choice. */
@@ -68,11 +68,11 @@ export async function saveAsDownload(job: BackupJob): Promise<Saved> {
   });
   const { version, bytes, owner } = await writeVersion(staged(''), job);
   const place = downloadName(version);
-  downloadTar(
+  const download = downloadTar(
     place,
     packDownload(version, (path) => blobs.get(path) as Blob, now()),
   );
-  return { place, bytes, owner, isDownload: true };
+  return { place, bytes, owner, download };
 }
 
 /** Saves into an S3-compatible store. @throws UserError */

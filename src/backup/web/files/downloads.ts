@@ -59,9 +59,17 @@ const inBlobs: Stage = async (content, signal) => {
   return new Blob(parts);
 };
 
-export function downloadTar(name: string, parts: BlobPart[]): void {
+export interface Download {
+  readonly name: string;
+  /** Asks the browser to save the file once more. */
+  readonly start: () => void;
+}
+
+/** Starts a download. The browser does not say whether it saves the file. */
+export function downloadTar(name: string, parts: BlobPart[]): Download {
   const link = document.createElement('a');
   link.href = URL.createObjectURL(new Blob(parts, { type: 'application/x-tar' }));
   link.download = name;
   link.click();
+  return { name, start: () => link.click() };
 }

@@ -4,6 +4,7 @@
  * refused, and an archive that is damaged or differs from its record leaves nothing behind.
  */
 
+import { HoldfastError } from '#protocol/base';
 import type { OpenedBackup } from '../../device/backups/select-version.ts';
 import { readStart } from '../../format/age-header.ts';
 import { verifyArchive, verifyHeader } from '../../format/digest.ts';
@@ -16,16 +17,17 @@ import { now } from '../clock.ts';
 import { UserError } from '../components/task.tsx';
 import { texts } from '../texts.ts';
 import { BackgroundSha256 } from './background-sha256.ts';
-import { downloadTar, openStage } from './downloads.ts';
+import { type Download, downloadTar, openStage } from './downloads.ts';
 import { newFolder, writeFile } from './folders.ts';
+import { UnreadableFile } from './read-files.ts';
 import { chunksOf, streamOf } from './streams.ts';
 
 const TAR_FILE = 'files.tar';
 
-export interface Restored {
-  /** Undefined for a download. A browser makes no symbolic or hard links, so they are only counted. */
-  readonly unpacked?: { readonly place: string; readonly files: number; readonly links: number };
-}
+export type Restored =
+  | { readonly download: Download }
+  /** A browser makes no symbolic or hard links, so they are only counted. */
+  | { readonly place: string; readonly files: number; readonly links: number };
 
 export const archiveBytes = async ({ version }: OpenedBackup): Promise<number> =>
   (await version.at.stat(ARCHIVE_FILE))?.bytes ?? 0;
@@ -54,22 +56,28 @@ export async function restoreBackup(
     });
     if (parent === undefined) {
       const stage = await openStage();
-      downloadTar(TAR_FILE, [await stage(tar, signal)]);
-      return {};
+      return { download: downloadTar(TAR_FILE, [await stage(tar, signal)]) };
     }
-    const { name, folder } = await newFolder(parent, texts.restore.folder(new Date(now())));
+    const { name, folder } = await newFolder(parent, texts.restore.folder(now()));
     const counts = await unpack(tar, folder, signal).catch(async (error: unknown) => {
       await parent.removeEntry(name, { recursive: true });
       throw error;
     });
-    return { unpacked: { place: `${parent.name}/${name}`, ...counts } };
+    return { place: `${parent.name}/${name}`, ...counts };
   } catch (error) {
-    // A DOMException means that the person cancelled, or that the disk failed.
-    if (error instanceof DOMException || error instanceof UserError) throw error;
-    throw new UserError(texts.restore.damaged, { cause: error });
+    throw explain(error);
   } finally {
     await hash.close();
   }
+}
+
+/** Blames the backup only if nothing else has failed. */
+function explain(error: unknown): unknown {
+  // A DOMException means that the person cancelled, or that the disk failed.
+  if (error instanceof DOMException || error instanceof UserError || error instanceof UnreadableFile)
+    return error;
+  const isInterrupted = error instanceof HoldfastError && ['unreachable', 'timeout'].includes(error.code);
+  return new UserError(isInterrupted ? texts.store.interrupted : texts.restore.damaged, { cause: error });
 }
 
 async function unpack(tar: AsyncIterable<Uint8Array>, root: FileSystemDirectoryHandle, signal: AbortSignal) {

@@ -7,7 +7,7 @@ import { useState } from 'preact/hooks';
 import { useApp } from '../components/context.ts';
 import { Field } from '../components/field.tsx';
 import { Button, Form, Notice, Page } from '../components/page.tsx';
-import { TaskActions, useTask } from '../components/task.tsx';
+import { TaskActions, useTask, WrongInput } from '../components/task.tsx';
 import { errorOf } from '../results.ts';
 import { texts } from '../texts.ts';
 import { Change } from './change.tsx';
@@ -15,6 +15,7 @@ import { Change } from './change.tsx';
 export function AskContacts() {
   const { account, go } = useApp();
   const [codes, setCodes] = useState<readonly string[]>([]);
+  const [accepted, setAccepted] = useState(0);
   const [typed, setTyped] = useState('');
   const [news, setNews] = useState<string>();
   const [isUnlocked, setUnlocked] = useState(false);
@@ -27,6 +28,9 @@ export function AskContacts() {
       if (result.kind === 'done') return setUnlocked(true);
       if (result.kind === 'wait') return setNews(strings.waiting(result.untilMs));
       if (result.kind !== 'refused' || result.reason !== 'too-few-contacts') throw errorOf(result);
+      const { acceptedCodes = 0 } = result;
+      if (acceptedCodes <= accepted) throw new WrongInput(strings.useless);
+      setAccepted(acceptedCodes);
       setCodes([...codes, typed]);
       setTyped('');
       setNews(result.message);

@@ -2,7 +2,9 @@
 
 import { useState } from 'preact/hooks';
 import { now } from '../clock.ts';
+import { CheckDownload } from '../components/check-download.tsx';
 import { DropZone, FilePicker } from '../components/choose-files.tsx';
+import { ChosenFiles } from '../components/chosen-files.tsx';
 import { useApp } from '../components/context.ts';
 import { Success } from '../components/go.tsx';
 import { Notices } from '../components/notices.tsx';
@@ -20,7 +22,8 @@ import {
   saveToStore,
 } from '../files/create-backup.ts';
 import { hasFolders } from '../files/folders.ts';
-import { lastBackup } from '../notes.ts';
+import { UnreadableFile } from '../files/read-files.ts';
+import { type LastBackup, lastBackup } from '../notes.ts';
 import { texts } from '../texts.ts';
 
 const strings = texts.backUp;
@@ -28,37 +31,45 @@ const strings = texts.backUp;
 export function BackUp() {
   const { account, state, session } = useApp();
   const [chosen, setChosen] = useState<{ files: readonly ChosenFile[]; lacksEmptyFolders: boolean }>();
-  const [saved, setSaved] = useState<Saved>();
+  const [saved, setSaved] = useState<Saved & { readonly note: LastBackup }>();
   const [toStore, setToStore] = useState(false);
   const transfer = useTransfer();
 
+  if (saved?.download !== undefined) {
+    const confirm = () => lastBackup.save(session, saved.note);
+    return <CheckDownload download={saved.download} advice={strings.moveIt} onFound={confirm} />;
+  }
   if (saved !== undefined) {
-    const { place, bytes, isDownload } = saved;
-    const [title, lead] = isDownload
-      ? [strings.downloading, strings.downloadingLead(place)]
-      : [strings.done, strings.doneLead(place, bytes)];
     return (
-      <Success title={title} lead={lead}>
+      <Success title={strings.done} lead={strings.doneLead(saved.place, saved.bytes)}>
         <Button onClick={() => setSaved(undefined)}>{strings.again}</Button>
       </Success>
     );
   }
-  const choose = (files: readonly ChosenFile[], lacksEmptyFolders: boolean) =>
+  const choose = (files: readonly ChosenFile[], lacksEmptyFolders: boolean) => {
     setChosen({ files, lacksEmptyFolders });
+    transfer.clear();
+  };
   const files = chosen?.files ?? [];
   const size = { files: countFiles(files), bytes: bytesIn(files) };
   const start = (save: (job: BackupJob) => Promise<Saved>) =>
     transfer.run(size.bytes, async (onRead, signal) => {
-      const done = await save({ files, account, onRead, signal });
-      setSaved(done);
+      const done = await save({ files, account, onRead, signal }).catch((error: unknown) => {
+        // The browser reads such a file only if it is chosen again.
+        if (error instanceof UnreadableFile) setChosen(undefined);
+        throw error;
+      });
+      const note = { ...size, atMs: now(), owner: done.owner };
+      setSaved({ ...done, note });
       setChosen(undefined);
-      lastBackup.save(session, { ...size, atMs: now(), owner: done.owner });
+      lastBackup.save(session, { ...note, isUnconfirmed: done.download !== undefined });
     });
   if (!state.canBackUp && !transfer.busy) return <Paused />;
   const summary = files.length === 0 ? strings.nothing : strings.chosen(size);
   return (
     <Page title={strings.title} lead={chosen && summary} icon="up">
       <Failure error={transfer.error} />
+      {files.length > 0 && !transfer.busy && !toStore && <ChosenFiles files={files} />}
       {transfer.busy ? (
         <TransferCard transfer={transfer} title={strings.working} />
       ) : files.length === 0 ? (
@@ -77,6 +88,7 @@ export function BackUp() {
         />
       ) : (
         <DropZone onChosen={choose}>
+          <p class="muted small">{strings.encrypted}</p>
           <Actions>
             <Button kind="primary" onClick={() => start(saveToDisk)}>
               {strings.start}

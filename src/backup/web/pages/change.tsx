@@ -22,13 +22,20 @@ import { WriteDownCode } from './recovery-code.tsx';
 type Action = keyof typeof texts.change;
 type Stage = 'unlock' | 'move' | 'change' | 'done';
 
-/** "#change/passcode", or "#change/unkey/ID". */
+/** "#change/passcode", "#change/passcode/forgotten", or "#change/unkey/ID". */
 export function LinkedChange() {
   const { state, go } = useApp();
   const [[, action = '', id]] = useState(() => location.hash.split('/'));
   const [passkey] = useState(() => state.methods.find((method) => method.id === id));
   if (!Object.hasOwn(texts.change, action) || (action === 'unkey' && !passkey)) return <Overview />;
-  return <Change action={action as Action} passkey={passkey} onDone={() => go('account')} />;
+  return (
+    <Change
+      action={action as Action}
+      passkey={passkey}
+      isForgotten={id === 'forgotten'}
+      onDone={() => go('account')}
+    />
+  );
 }
 
 interface ChangeProps {
@@ -37,12 +44,15 @@ interface ChangeProps {
   readonly passkey?: AccountMethod | undefined;
   /** If set, `onDone` is called as soon as the change is done, and the caller shows the result. */
   readonly endsAtOnce?: boolean;
+  /** The person has said that they do not know the passcode. */
+  readonly isForgotten?: boolean;
   /** The caller has just unlocked. */
   readonly wasUnlocked?: boolean;
   readonly onDone: () => void;
 }
 
-export function Change({ action, passkey, endsAtOnce = false, wasUnlocked = false, onDone }: ChangeProps) {
+export function Change(props: ChangeProps) {
+  const { action, passkey, endsAtOnce = false, isForgotten = false, wasUnlocked = false, onDone } = props;
   const { account, state, reading } = useApp();
   const afterUnlock = action === 'move' || reading?.unmoved === 'passcode' ? 'move' : 'change';
   const [stage, setStage] = useState<Stage>(wasUnlocked ? afterUnlock : 'unlock');
@@ -86,6 +96,7 @@ export function Change({ action, passkey, endsAtOnce = false, wasUnlocked = fals
   if (stage === 'unlock') {
     // The owner key is enough to cancel. And without a method, this tab has the only copy of the backup key.
     const hasKey = action === 'object' ? state.needsUnlock : isUnlocked(state) && state.methods.length === 0;
+    const destroys = action === 'delete' || action === 'unkey';
     return (
       <Page
         title={passkey ? `${strings.title}: ${passkey.name}` : strings.title}
@@ -98,14 +109,14 @@ export function Change({ action, passkey, endsAtOnce = false, wasUnlocked = fals
         {task.busy ? (
           <Busy text={texts.protect.working} />
         ) : hasKey ? (
-          <Button kind="primary" onClick={() => proceed()}>
+          <Button kind={destroys ? 'danger' : 'primary'} onClick={() => proceed()}>
             {strings.action}
           </Button>
         ) : (
           <Unlock
             action={strings.action}
-            destroys={action === 'delete'}
-            first={mayBeForgotten(state) ? 'recoveryCode' : undefined}
+            destroys={destroys}
+            first={isForgotten || mayBeForgotten(state) ? 'recoveryCode' : undefined}
             onUnlocked={({ cancelled }) => proceed(cancelled)}
           />
         )}
@@ -116,8 +127,13 @@ export function Change({ action, passkey, endsAtOnce = false, wasUnlocked = fals
   const save = (change: Promise<ActionResult>) => change.then(requireDone).then(finish);
   // A second try replaces the code that the first may have saved.
   const add = (method: ExtraMethod) => save(account.addMethod(method, { accept: ['recovery-code'] }));
-  if (action === 'code') return <WriteDownCode onChecked={(recoveryCode) => add({ recoveryCode })} />;
-  if (action === 'passcode')
-    return <ChoosePasscode onChosen={(typed) => save(account.changePasscode(typed))} />;
+  if (action === 'code') {
+    const label = reading?.hasRecoveryCode ? texts.protect.code.replace : undefined;
+    return <WriteDownCode action={label} onChecked={(recoveryCode) => add({ recoveryCode })} />;
+  }
+  if (action === 'passcode') {
+    const label = state.guessesLeft === undefined ? undefined : texts.protect.passcode.replace;
+    return <ChoosePasscode action={label} onChosen={(typed) => save(account.changePasscode(typed))} />;
+  }
   return <AddPasskey onAdd={(passkeyName) => add({ passkeyName })} onSkip={onDone} asksName />;
 }

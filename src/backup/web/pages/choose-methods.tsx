@@ -14,13 +14,17 @@ interface ChooseMethodsProps {
   /** Names the first and the second step. */
   readonly step?: (at: number) => string;
   readonly lead?: string;
+  /** The text of the button that calls `onChosen`, if that replaces or deletes anything. */
+  readonly action?: string;
+  /** Throws to refuse a passcode before the person writes a code down. */
+  readonly check?: (passcode: string) => Promise<void>;
   /** If it throws `WrongInput`, the person chooses another passcode, and keeps the code. */
   readonly onChosen: (methods: Methods) => Promise<void>;
   /** Further buttons below the passcode. */
   readonly children?: ComponentChildren;
 }
 
-export function ChooseMethods({ step, lead, onChosen, children }: ChooseMethodsProps) {
+export function ChooseMethods({ step, lead, action, check, onChosen, children }: ChooseMethodsProps) {
   const [passcode, setPasscode] = useState<string>();
   const [refused, setRefused] = useState<{ readonly methods: Methods; readonly error: WrongInput }>();
   const choose = (methods: Methods) =>
@@ -29,10 +33,19 @@ export function ChooseMethods({ step, lead, onChosen, children }: ChooseMethodsP
       setRefused({ methods, error });
     });
   if (passcode === undefined || refused !== undefined) {
-    const next = async (typed: string) =>
-      refused ? choose({ ...refused.methods, passcode: typed }) : setPasscode(typed);
+    const next = async (typed: string) => {
+      await check?.(typed);
+      if (refused) await choose({ ...refused.methods, passcode: typed });
+      else setPasscode(typed);
+    };
     return (
-      <ChoosePasscode step={step?.(1)} lead={lead} refusal={refused?.error} onChosen={next}>
+      <ChoosePasscode
+        step={step?.(1)}
+        lead={lead}
+        action={refused && action}
+        refusal={refused?.error}
+        onChosen={next}
+      >
         {children}
       </ChoosePasscode>
     );
@@ -40,6 +53,7 @@ export function ChooseMethods({ step, lead, onChosen, children }: ChooseMethodsP
   return (
     <WriteDownCode
       step={step?.(2)}
+      action={action}
       onChecked={(recoveryCode) => choose({ passcode, recoveryCode })}
       onSkip={() => choose({ passcode })}
     />

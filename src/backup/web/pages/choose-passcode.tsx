@@ -21,6 +21,8 @@ interface Strength {
 interface ChoosePasscodeProps {
   readonly step?: string | undefined;
   readonly lead?: string | undefined;
+  /** The button's text, if it replaces or deletes anything. */
+  readonly action?: string | undefined;
   /** Why the vault has refused the last passcode. */
   readonly refusal?: Error | undefined;
   /** If it fails, the passcode stays typed, so that the person can try again. */
@@ -29,7 +31,7 @@ interface ChoosePasscodeProps {
   readonly children?: ComponentChildren;
 }
 
-export function ChoosePasscode({ step, lead, refusal, onChosen, children }: ChoosePasscodeProps) {
+export function ChoosePasscode({ step, lead, action, refusal, onChosen, children }: ChoosePasscodeProps) {
   const { name } = useApp().session;
   const [typed, setTyped] = useState('');
   const [again, setAgain] = useState('');
@@ -79,7 +81,7 @@ export function ChoosePasscode({ step, lead, refusal, onChosen, children }: Choo
           disabled={task.busy}
         />
         <TaskActions task={task.busy ? task : { ...task, error: task.error ?? refusal }}>
-          <Button kind="primary">{texts.next}</Button>
+          <Button kind="primary">{action ?? texts.next}</Button>
           {children}
         </TaskActions>
       </Form>

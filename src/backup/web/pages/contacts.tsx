@@ -56,7 +56,7 @@ export function Contacts({ onDone }: { readonly onDone: () => unknown }) {
   };
   const add = () => {
     if (!names.includes(newName)) return invite();
-    const threshold = texts.threshold(needed, neededThen, names.length);
+    const threshold = strings.afterChange(neededThen, names.length);
     const action = texts.account.replace;
     setQuestion({ title: strings.replace(newName), threshold, action, onAgreed: invite });
   };
@@ -70,7 +70,7 @@ export function Contacts({ onDone }: { readonly onDone: () => unknown }) {
         if (JSON.stringify(fresh) !== JSON.stringify(list)) throw new UserError(strings.changed);
         show(await account.removeContact(contact, { needed: then, accept: ['contact'] }));
       });
-    const threshold = texts.threshold(needed, then, names.length - 1);
+    const threshold = strings.afterChange(then, names.length - 1);
     setQuestion({ title: strings.remove(contact), threshold, action: texts.account.removeOne, onAgreed });
   };
   if (question !== undefined) {

@@ -1,7 +1,8 @@
 /** "I lost a device": replaces the backup key, or finishes a rotation that was interrupted. */
 
 import { useEffect, useState } from 'preact/hooks';
-import type { LostDeviceOptions } from '#client';
+import type { BackupAccount, LostDeviceOptions } from '#client';
+import { canonicalPasscode } from '#client/internal';
 import { toHex } from '#protocol/base';
 import { openSavedKey } from '../../device/rotation/pending-keys.ts';
 import { useApp } from '../components/context.ts';
@@ -89,13 +90,21 @@ export function LostDevice() {
           lead={reading?.rotation === 'none' ? undefined : strings.newest}
           icon="lock"
         >
-          <Unlock action={texts.next} onUnlocked={finishOrBegin} />
+          <Unlock
+            action={reading?.rotation === 'interrupted' ? strings.finish : texts.next}
+            onUnlocked={finishOrBegin}
+          />
         </Page>
       );
     case 'passcode': {
       const { oldPasscode } = stage;
       const replace = (methods: Methods) => rotate({ action: 'reportLostDevice', ...methods, oldPasscode });
-      return <ChooseMethods lead={strings.choose} onChosen={replace} />;
+      const check = async (passcode: string) => {
+        if (await isOldPasscode(account, passcode, oldPasscode)) throw new WrongInput(strings.oldPasscode);
+      };
+      return (
+        <ChooseMethods lead={strings.choose} action={strings.replace} check={check} onChosen={replace} />
+      );
     }
     case 'consent':
       return (
@@ -111,6 +120,25 @@ export function LostDevice() {
       );
     }
   }
+}
+
+/**
+ * Tells whether a new passcode is the account's present one. It uses no guess.
+ * @param typed the passcode with which the person has unlocked, if they used one
+ */
+async function isOldPasscode(
+  account: BackupAccount,
+  passcode: string,
+  typed: string | undefined,
+): Promise<boolean> {
+  if (typed !== undefined) return canonicalPasscode(typed) === canonicalPasscode(passcode);
+  const [key] = await account.keysForRestore();
+  if (key === undefined) return false;
+  // Ignore a failure: the rotation checks again, and reports it.
+  return account
+    .vault()
+    .then((vault) => vault.checkPasscode(passcode, key))
+    .catch(() => false);
 }
 
 function Intro({ onReady }: { readonly onReady: () => Promise<void> }) {
@@ -150,7 +178,7 @@ function SavedKey({ onTyped, onSkip }: SavedKeyProps) {
           {keypad.toggle}
         </SecretField>
         <TaskActions task={task} working={texts.open.working}>
-          <Button kind="primary">{texts.next}</Button>
+          <Button kind="primary">{strings.finish}</Button>
           <Button kind="quiet" onClick={onSkip}>
             {strings.saved.other}
           </Button>

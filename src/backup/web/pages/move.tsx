@@ -34,7 +34,9 @@ export function Move({ isAsked, onDone }: MoveProps) {
       icon="alert"
     >
       <TaskActions task={task}>
-        <Button onClick={() => move(superseded !== undefined)}>{superseded ? strings.end : action}</Button>
+        <Button kind={superseded && 'danger'} onClick={() => move(superseded !== undefined)}>
+          {superseded ? strings.end : action}
+        </Button>
         {superseded && <Button onClick={onDone}>{strings.keep}</Button>}
       </TaskActions>
     </Page>

@@ -6,17 +6,14 @@ import { Alerts, Notices, Problem } from '../components/notices.tsx';
 import { Actions, Busy, Button, Item, Page } from '../components/page.tsx';
 import { lastBackup } from '../notes.ts';
 import { texts } from '../texts.ts';
-import { isUsedUp, relyingPartyOf } from '../use-account.ts';
+import { isAllWell, isUsedUp, usableMethods } from '../use-account.ts';
 
 const strings = texts.overview;
 
 export function Overview() {
   const app = useApp();
-  const { state, reading, isChecked } = app;
+  const { state, reading } = app;
   const usedUp = reading?.passcode?.state === 'locked' ? strings.locked : strings.usedUp;
-  const methods = [...new Set(state.methods.map(({ kind }) => kind))]
-    .filter((kind) => kind !== 'passkey' || relyingPartyOf(app) !== undefined)
-    .map((kind) => texts.method({ kind }));
   // The key was stored elsewhere, so the person has most likely come for their files.
   const isNewDevice = !state.canBackUp;
   const backUp = ['back-up', 'up', strings.backUp] as const;
@@ -26,17 +23,7 @@ export function Overview() {
       <Notices />
       <section class="card list">
         <LastBackup />
-        {state.problem || !isChecked ? (
-          <Item
-            icon="clock"
-            name={state.problem ? strings.unknown : strings.checking}
-            state={strings.checkedAt(state.checkedAtMs ?? 0)}
-          />
-        ) : methods.length > 0 ? (
-          <Item icon="shield" tone="good" name={strings.canOpen} state={strings.methods(methods)} />
-        ) : (
-          <Item icon="alert" tone="bad" name={strings.cannotOpen} state={strings.lockedOut} />
-        )}
+        <WayBackIn />
       </section>
       <div class="actions pair">
         {(isNewDevice ? [restore, backUp] : [backUp, restore]).map(([to, icon, label], i) => (
@@ -56,17 +43,42 @@ export function Overview() {
   );
 }
 
-/** It is green only while the account has the backup's key as its current one. */
+/** It is green only while the backup is known to be saved, and the account's current key opens it. */
 function LastBackup() {
-  const { session, state, reading, isChecked } = useApp();
+  const app = useApp();
+  const { session, state, reading } = app;
   const last = lastBackup.read(session);
   if (last === undefined) return <Item icon="clock" name={strings.last} state={strings.never} />;
-  const was = { name: strings.last, state: strings.lastWas(last) };
-  const isConfirmed = isChecked && !state.problem;
-  if (last.owner === state.owner)
-    return <Item icon="check" tone={isConfirmed ? 'good' : undefined} {...was} />;
-  const why = reading?.rotation === 'none' ? strings.ofLostKey : strings.ofEarlierKey;
-  return <Item icon="alert" tone="warn" {...was} state={`${was.state}. ${why}`} />;
+  const was = strings.lastWas(last);
+  const warning = (why: string) => (
+    <Item icon="alert" tone="warn" name={strings.last} state={`${was}. ${why}`} />
+  );
+  if (last.owner !== state.owner)
+    return warning(reading?.rotation === 'none' ? strings.ofLostKey : strings.ofEarlierKey);
+  if (last.isUnconfirmed) return warning(strings.unconfirmed);
+  if (isAllWell(app)) return <Item icon="check" tone="good" name={strings.last} state={was} />;
+  return <Item icon="clock" name={strings.last} state={was} />;
+}
+
+function WayBackIn() {
+  const app = useApp();
+  const { state, reading, isChecked } = app;
+  if (state.problem || !isChecked) {
+    const name = state.problem ? strings.unknown : strings.checking;
+    return <Item icon="clock" name={name} state={strings.checkedAt(state.checkedAtMs ?? 0)} />;
+  }
+  const methods = usableMethods(app).map((kind) => texts.method({ kind }));
+  if (methods.length === 0)
+    return <Item icon="alert" tone="bad" name={strings.cannotOpen} state={strings.lockedOut} />;
+  // Whoever requests a reset has lost these methods.
+  if (reading?.resetAtMs !== undefined)
+    return (
+      <Item icon="clock" tone="warn" name={strings.resetRequested} state={strings.unlessFound(methods)} />
+    );
+  const look = isAllWell(app)
+    ? ({ icon: 'shield', tone: 'good' } as const)
+    : ({ icon: 'alert', tone: 'warn' } as const);
+  return <Item {...look} name={strings.canOpen} state={strings.methods(methods)} />;
 }
 
 /**
@@ -78,6 +90,7 @@ export function RecordLost() {
   return (
     <Page title={texts.overview.recordLost} lead={texts.problems['record-lost']} icon="alert" tone="bad">
       <Alerts alerts={alerts.filter(({ kind }) => kind === 'pending-change')} />
+      <Go to="restore">{texts.restore.withKey}</Go>
     </Page>
   );
 }

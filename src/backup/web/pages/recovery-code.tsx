@@ -15,12 +15,15 @@ import { texts } from '../texts.ts';
 interface WriteDownCodeProps {
   readonly step?: string | undefined;
   readonly lead?: string;
+  /** The text of the buttons that save, if that replaces or deletes anything. */
+  readonly action?: string | undefined;
   /** Saves the code. If it fails, the person can try again with the same code. */
   readonly onChecked: (code: string) => Promise<void>;
   readonly onSkip?: () => Promise<void>;
+  readonly onBack?: () => void;
 }
 
-export function WriteDownCode({ step, lead, onChecked, onSkip }: WriteDownCodeProps) {
+export function WriteDownCode({ step, lead, action, onChecked, onSkip, onBack }: WriteDownCodeProps) {
   const { account, reading } = useApp();
   const [code] = useState(() => account.newRecoveryCode());
   const [isWritten, setWritten] = useState(false);
@@ -40,6 +43,7 @@ export function WriteDownCode({ step, lead, onChecked, onSkip }: WriteDownCodePr
         {isWritten ? (
           <CheckCode
             code={code}
+            action={action}
             onRight={() => task.run(() => onChecked(code))}
             onAgain={() => setWritten(false)}
           />
@@ -52,9 +56,17 @@ export function WriteDownCode({ step, lead, onChecked, onSkip }: WriteDownCodePr
             </div>
             <ShowCode
               code={code}
+              action={action}
               onWritten={() => setWritten(true)}
               onSkip={onSkip && (() => task.run(onSkip))}
             />
+            {onBack && (
+              <Actions>
+                <Button kind="quiet" onClick={onBack}>
+                  {texts.back}
+                </Button>
+              </Actions>
+            )}
           </>
         )}
       </div>
@@ -64,11 +76,12 @@ export function WriteDownCode({ step, lead, onChecked, onSkip }: WriteDownCodePr
 
 interface ShowCodeProps {
   readonly code: string;
+  readonly action: string | undefined;
   readonly onWritten: () => void;
   readonly onSkip: (() => unknown) | undefined;
 }
 
-function ShowCode({ code, onWritten, onSkip }: ShowCodeProps) {
+function ShowCode({ code, action, onWritten, onSkip }: ShowCodeProps) {
   const { name } = useApp().session;
   const [skips, setSkips] = useState(false);
   const strings = texts.protect.code;
@@ -99,7 +112,7 @@ function ShowCode({ code, onWritten, onSkip }: ShowCodeProps) {
       {onSkip && skips && (
         <Notice tone="warn">
           <p>{strings.skipped}</p>
-          <Button onClick={onSkip}>{strings.skipAnyway}</Button>
+          <Button onClick={onSkip}>{action ? strings.skipAnd(action) : strings.skipAnyway}</Button>
         </Notice>
       )}
     </>
@@ -108,11 +121,12 @@ function ShowCode({ code, onWritten, onSkip }: ShowCodeProps) {
 
 interface CheckCodeProps {
   readonly code: string;
+  readonly action: string | undefined;
   readonly onRight: () => unknown;
   readonly onAgain: () => void;
 }
 
-function CheckCode({ code, onRight, onAgain }: CheckCodeProps) {
+function CheckCode({ code, action, onRight, onAgain }: CheckCodeProps) {
   const groups = code.split('-');
   // Ask for a random group other than the first, which everybody writes down.
   const [at] = useState(() => 1 + ((systemRandom(1)[0] ?? 0) % (groups.length - 1)));
@@ -128,7 +142,7 @@ function CheckCode({ code, onRight, onAgain }: CheckCodeProps) {
         onType={setTyped}
       />
       <Actions>
-        <Button kind="primary">{texts.next}</Button>
+        <Button kind="primary">{action ?? texts.next}</Button>
         <Button onClick={onAgain}>{strings.again}</Button>
       </Actions>
     </Form>

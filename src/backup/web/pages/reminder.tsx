@@ -45,7 +45,7 @@ export function Reminder() {
         </SecretField>
         <TaskActions task={task} working={texts.open.working}>
           <Button kind="primary">{texts.next}</Button>
-          <Go to="change/passcode">{texts.overview.choose}</Go>
+          <Go to="change/passcode/forgotten">{texts.overview.choose}</Go>
         </TaskActions>
       </Form>
     </Page>

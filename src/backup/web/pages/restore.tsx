@@ -9,6 +9,7 @@ import type { OpenedBackup } from '../../device/backups/select-version.ts';
 import { findTypo } from '../../device/backups/typo.ts';
 import { isHybrid } from '../../format/header.ts';
 import type { Version } from '../../storage/versions.ts';
+import { CheckDownload } from '../components/check-download.tsx';
 import { FilePicker } from '../components/choose-files.tsx';
 import { useApp } from '../components/context.ts';
 import { Success } from '../components/go.tsx';
@@ -22,6 +23,7 @@ import type { ChosenFile } from '../files/chosen.ts';
 import { chooseFolder, hasFolders } from '../files/folders.ts';
 import { secretOf, selectWith } from '../files/keys.ts';
 import { archiveBytes, type Restored, restoreBackup } from '../files/restore-backup.ts';
+import { explainStoreErrors } from '../files/store.ts';
 import { texts } from '../texts.ts';
 import { isUnlocked } from '../use-account.ts';
 
@@ -42,7 +44,7 @@ export function Restore() {
   const task = useTask();
   /** Tries the keys of this visit, so that another backup needs no passcode. */
   const open = async (versions: readonly Version[]): Promise<boolean> => {
-    const selected = await selectWith(account, versions);
+    const selected = await explainStoreErrors(() => selectWith(account, versions));
     if (selected === undefined) return false;
     setBackup({ ...selected, bytes: await archiveBytes(selected) });
     setLocked(undefined);
@@ -135,12 +137,18 @@ function RestoreFiles({ backup, onOther }: RestoreFilesProps) {
   const gaps = record === undefined ? 0 : record.leftOut.count + record.changed.count;
   const earlier = state.screen === 'unavailable' ? strings.unconfirmed : strings.earlier;
   if (restored !== undefined) {
-    const { unpacked } = restored;
-    const lead = unpacked ? strings.doneLead(unpacked.files, unpacked.place) : strings.archive;
+    const warning = record === undefined && <Notice tone="warn">{strings.unvouched}</Notice>;
+    if ('download' in restored) {
+      return (
+        <CheckDownload download={restored.download} advice={strings.archive}>
+          {warning}
+        </CheckDownload>
+      );
+    }
     return (
-      <Success title={strings.done} lead={lead}>
-        {record === undefined && <Notice tone="warn">{strings.unvouched}</Notice>}
-        {unpacked && unpacked.links > 0 && <Notice tone="warn">{strings.links(unpacked.links)}</Notice>}
+      <Success title={strings.done} lead={strings.doneLead(restored.files, restored.place)}>
+        {warning}
+        {restored.links > 0 && <Notice tone="warn">{strings.links(restored.links)}</Notice>}
       </Success>
     );
   }
@@ -176,7 +184,7 @@ function RestoreFiles({ backup, onOther }: RestoreFilesProps) {
           <Button kind={record ? 'primary' : 'danger'} onClick={() => start(false)}>
             {record ? strings.start : strings.anyway}
           </Button>
-          {hasFolders() && <Button onClick={() => start(true)}>{texts.backUp.download}</Button>}
+          {hasFolders() && <Button onClick={() => start(true)}>{strings.download}</Button>}
           <Button onClick={onOther}>{strings.other}</Button>
         </Actions>
       )}

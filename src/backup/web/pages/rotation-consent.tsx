@@ -44,7 +44,7 @@ export function RotationConsent({ question: { losses, message }, onAnswer }: Con
         <TaskActions task={task}>
           {hasCode && <Button kind="primary">{strings.keep}</Button>}
           {canKeep && relyingParty && (
-            <Button onClick={() => keep({ passkey: true })}>{texts.passkey.use}</Button>
+            <Button onClick={() => keep({ passkey: true })}>{texts.passkey.useTo(strings.keep)}</Button>
           )}
           <Button kind="danger" onClick={() => task.run(() => onAnswer(losses))}>
             {strings.lose}

@@ -4,7 +4,7 @@ import type { Check } from '#client';
 import type { Tone } from '#platform/web-ui';
 import { sharedOrganisation } from '#protocol/fingerprints';
 import { useApp } from '../components/context.ts';
-import { Notice, Page } from '../components/page.tsx';
+import { CopyButton, Notice, Page } from '../components/page.tsx';
 import { texts } from '../texts.ts';
 import { Unavailable } from './overview.tsx';
 
@@ -35,6 +35,7 @@ export function Security() {
           ))}
         </p>
         <p>{texts.keys.compare}</p>
+        <CopyButton text={safetyNumber.join(' ')} label={texts.keys.copy} />
         {learned === undefined ? (
           <p>{texts.keys.pinned}</p>
         ) : (

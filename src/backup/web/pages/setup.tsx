@@ -3,7 +3,7 @@
  * passcode has only one of the other two.
  */
 
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import type { FirstMethod } from '#client';
 import { useApp } from '../components/context.ts';
 import { Go, Success } from '../components/go.tsx';
@@ -19,11 +19,13 @@ type Stage = 'passcode' | 'no-passcode' | 'only-code' | 'only-passkey' | 'passke
 const strings = texts.protect.noPasscode;
 
 export function Setup() {
-  const { account } = useApp();
+  const { account, state } = useApp();
   const [stage, setStage] = useState<Stage>('passcode');
+  const hasTried = useRef(false);
   const hasPasskeys = 'PublicKeyCredential' in window;
   const step = (at: number) => texts.protect.step(at, hasPasskeys ? 3 : 2);
   const turnOn = async (method: FirstMethod, next: Stage) => {
+    hasTried.current = true;
     const result = await account.turnOn(method);
     // Another tab or device was faster.
     if (result.kind === 'state-changed') return setStage('superseded');
@@ -31,7 +33,9 @@ export function Setup() {
     setStage(next);
   };
   const to = (next: Stage) => () => setStage(next);
-  switch (stage) {
+  // After a try of its own, the account may have this page's key. Then only `turnOn` can tell.
+  const isOnElsewhere = !hasTried.current && !['off', 'loading', 'unavailable'].includes(state.screen);
+  switch (isOnElsewhere ? 'superseded' : stage) {
     case 'passcode':
       return (
         <ChooseMethods step={step} onChosen={(methods) => turnOn(methods, hasPasskeys ? 'passkey' : 'done')}>
@@ -60,6 +64,7 @@ export function Setup() {
         <WriteDownCode
           lead={strings.codeLead}
           onChecked={(recoveryCode) => turnOn({ recoveryCode }, 'done')}
+          onBack={to('no-passcode')}
         />
       );
     case 'only-passkey':
@@ -73,7 +78,7 @@ export function Setup() {
     }
     case 'superseded':
       return (
-        <Page title={texts.failed.superseded} icon="alert" tone="warn">
+        <Page title={texts.failed.superseded} lead={texts.failed.supersededLead} icon="alert" tone="warn">
           <Go kind="primary" to="overview">
             {texts.next}
           </Go>

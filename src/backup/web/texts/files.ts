@@ -1,5 +1,5 @@
 /** The texts of backing up and restoring, a part of texts.ts. */
-import { describeSeconds, shortRecipient } from '../../device/format.ts';
+import { describeSeconds, formatDate, shortRecipient } from '../../device/format.ts';
 import { counted, filesAndSize, size, time } from './format.ts';
 
 export const fileTexts = {
@@ -11,19 +11,27 @@ export const fileTexts = {
     withoutEmpty: 'Your browser skips empty folders, unless you drop the folder here.',
     unlock: 'You unlock only once in this browser, until you sign out.',
     chosen: filesAndSize,
-    other: 'Choose others',
+    all: (count: number) => `Show all ${count}`,
+    encrypted: 'Wherever you save it, your backup is encrypted: nobody else can read it.',
+    other: 'Choose different files',
     start: 'Encrypt and save',
-    download: 'Download as one file',
+    download: 'Encrypt and download',
     working: 'Encrypting',
     done: 'Backup saved',
     doneLead: (place: string, bytes: number) => `${size(bytes)} in ${place}`,
-    downloading: 'Backup ready',
-    downloadingLead: (name: string) => `When ${name} has downloaded, move it somewhere safe.`,
+    moveIt: 'Then move it somewhere safe, away from this device.',
     nothing: 'This folder is empty.',
     paused: 'Backups are paused',
     replaced: 'Your key was replaced on another device. Unlock to back up with the new one.',
     notSaved: 'Nothing was saved under the old key. Save again.',
     again: 'Back up more',
+  },
+
+  download: {
+    title: 'Check your downloads',
+    lead: 'This page cannot see whether your browser has saved the file. Look for:',
+    found: 'I have the file',
+    again: 'Download it again',
   },
 
   restore: {
@@ -47,12 +55,13 @@ export const fileTexts = {
       `${atMs === undefined ? '' : `${time(atMs)} · `}${filesAndSize(record)}`,
     start: 'Restore my files',
     anyway: 'Restore anyway',
+    download: 'Download my files instead',
     working: 'Decrypting',
     done: 'Your files are back',
     doneLead: (count: number, place: string) => `${counted(count, 'file')} in ${place}`,
-    archive: 'When files.tar has downloaded, open it.',
+    archive: 'Open it to get your files. They are no longer encrypted.',
     links: (count: number) => `Browsers cannot restore links: ${count} left out.`,
-    folder: (date: Date) => `Restored ${date.toISOString().slice(0, 16).replace('T', ' ').replace(':', '.')}`,
+    folder: (ms: number) => `Restored ${formatDate(ms).replace(':', '.')}`,
     compressed: 'This backup is compressed. Restore it with the command “holdfast restore”.',
     damaged: 'This backup is damaged. Nothing was saved.',
     /** Why the account's key opens none of the chosen backups. */
@@ -71,8 +80,9 @@ export const fileTexts = {
       unknown:
         'This key does not open this backup. Check it for typing errors, and try the earlier keys on your sheet.',
     },
-    other: 'Choose another',
+    other: 'Choose a different backup',
     noBackup: (name: string) => `${name} is not a backup.`,
+    noneInFolder: (name: string) => `There is no backup in the folder ${name}.`,
   },
 
   store: {
@@ -86,7 +96,7 @@ export const fileTexts = {
     secret: 'Secret access key',
     kept: 'This page does not save these keys.',
     working: 'Connecting',
-    save: 'Save to cloud storage',
+    save: 'Encrypt and upload to cloud storage',
     from: 'In cloud storage',
     find: 'Find my backups',
     choose: 'Which backup?',
@@ -95,6 +105,7 @@ export const fileTexts = {
     noAddress: 'Type an address and a bucket.',
     unreachable: (page: string) =>
       `No answer. Check the bucket’s name, and that its CORS settings allow ${page}.`,
+    interrupted: 'The connection to your cloud storage broke. Nothing was saved. Try again.',
     refused: 'The storage refuses these keys.',
     missing: 'No such bucket or backup.',
   },
