@@ -24,7 +24,7 @@ table { display: block; overflow-x: auto; }
 th { white-space: normal; }
 tbody th { color: var(--muted); font-weight: 400; }
 .notice { display: block; }
-@media (max-width: 18em) { h1 { font-size: 1rem; } }
+@media (max-width: 18em) { h1, .notice { font-size: min(1rem, 8.5vw); } }
 .bad { color: var(--bad); font-weight: 600; }
 `;
 

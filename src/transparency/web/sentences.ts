@@ -40,7 +40,9 @@ export const isIncomplete = (found: Finding): boolean =>
 
 /** Finds the file that an earlier or the newest publication lacks. */
 const missingIn = ({ name, result, message }: Finding): string | undefined =>
-  name.startsWith('publication ') && result === 'unknown' ? /there is no (\S+)\.$/.exec(message)?.[1] : undefined;
+  name.startsWith('publication ') && result === 'unknown'
+    ? /there is no (\S+)\.$/.exec(message)?.[1]
+    : undefined;
 
 /** Names a file of the evidence, and says whether it is missing or changed. */
 function describeFile({ name, result, message }: Finding): string {

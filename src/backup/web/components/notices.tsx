@@ -138,7 +138,8 @@ export function NoCode() {
   const app = useApp();
   const { methods } = app.state;
   const lacksCode = methods.length > 0 && !methods.some(({ kind }) => kind === 'recovery-code');
-  const hasWorse = isUsedUp(app) || app.reading?.resetAtMs !== undefined || app.reading?.unmoved !== 'nothing';
+  const hasWorse =
+    isUsedUp(app) || app.reading?.resetAtMs !== undefined || app.reading?.unmoved !== 'nothing';
   return lacksCode && !hasWorse ? <Advice tone="warn" text={strings.noCode} links={[NEW_CODE]} /> : null;
 }
 

@@ -6,11 +6,11 @@
 <author><name>example.org/vault</name></author>
 <link rel="alternate" type="text/html" href="index.html"/>
 <entry>
-<id>urn:uuid:33b11546-accf-8bce-8372-e6cdff5cfba4</id>
+<id>urn:uuid:387e55f4-634a-8b9f-8c50-3a4cccc21539</id>
 <title>Entry 1 of example.org/vault</title>
 <updated>2026-06-15T12:00:00Z</updated>
 <link rel="alternate" type="text/html" href="2026-06-15-entry-1/index.html"/>
-<content type="text">SHA-256 of the list of files: 33b11546accfdbce3372e6cdff5cfba4048ee3e2b879b1e30e4b08df4a222c9b
+<content type="text">SHA-256 of the list of files: 387e55f4634a9b9f4c503a4cccc215393b098e392e8c91dc502cae6d0164fd7c
 Digest of the entry: 57451a782ab8f86fe54395c8a5b39e4cbe8c4d5cd09a29e866e05b6773c7e828
 + fleet</content>
 </entry>
