@@ -150,7 +150,9 @@ docs/spec/transparency.md in the repository tells what each check proves, and wh
       'src/platform/tls/ssl.cc',
       'src/platform/openssl/proven.c',
       'src/hsm/pkcs11/attributes.c',
-      ...['tokens', 'elements', 'page', 'status'].map((name) => `src/platform/web-ui/${name}.css`),
+      ...['tokens', 'elements', 'page', 'controls', 'status', 'large-text'].map(
+        (name) => `src/platform/web-ui/${name}.css`,
+      ),
     ],
     hasPages: true,
     engines: '>=26.15.0',
