@@ -31,6 +31,7 @@
 #   scripts/setup.sh --mutants    also StrykerJS, for `npm run mutants`
 #   scripts/setup.sh --site       also VitePress and Mermaid, for `npm run site`
 #   scripts/setup.sh --swift      also Swift, for the package of iOS apps
+#   scripts/setup.sh --windows    also Wine and Node for Windows, on x86-64
 #   scripts/setup.sh --matrix     also Synapse and matrix-js-sdk, for the example; no server is started or left
 #   scripts/setup.sh --keycloak   also Keycloak where micromamba can install Java, for its recipe; no server is started or left
 #   scripts/setup.sh --releases   also a checkout of the last release with its own packages, for tests of compatibility
@@ -67,6 +68,7 @@ kryoptic=no
 python=no
 image=no
 swift=no
+windows=no
 matrix=no
 keycloak=no
 strict=no
@@ -102,6 +104,7 @@ for flag in "$@"; do
     --mutants) mutants=yes ;;
     --site) site=yes ;;
     --swift) tools+=(libjavascriptcoregtk-4.1-dev libssl-dev zlib1g-dev libedit2 libncurses6 libsqlite3-dev libxml2 mount); swift=yes ;;
+    --windows) tools+=(wine64); windows=yes ;;
     --matrix) tools+=(python3-venv); matrix=yes ;;
     --keycloak) java=yes; keycloak=yes ;;
     --releases) releases=yes ;;
@@ -451,6 +454,7 @@ from_registries() {
   [ $mutants = no ] || install_apart StrykerJS scripts/mutants .mutants
   [ $site = no ] || install_apart 'VitePress and Mermaid' scripts/site .site
   [ $matrix = no ] || install_apart matrix-js-sdk examples/matrix .matrix
+  [ $windows = no ] || npm_config_os=win32 install_apart 'Node for Windows' scripts/windows .windows
   [ $java = no ] || install_java
   [ $keycloak = no ] || install_keycloak
   [ $scanner = no ] || try_conda_forge .scanner osv-scanner osv-scanner=2.2.2
