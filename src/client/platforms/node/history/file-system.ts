@@ -15,7 +15,6 @@ import {
   read,
   readdirSync,
   readSync,
-  renameSync,
   rmdirSync,
   rmSync,
   type Stats,
@@ -37,6 +36,7 @@ import { syncFolder } from '../files.ts';
 import { isBusy, whenUnlocked, whenUnlockedSync } from '../short-locks.ts';
 import { copyDatabaseFile, openInodes, readDatabaseFile } from './database-file.ts';
 import { queryInThread } from './query-in-thread.ts';
+import { rename } from './rename.ts';
 
 const PIECE_BYTES = 1 << 20;
 const WRITE_BYTES = 512 << 10;
@@ -195,7 +195,7 @@ export const nodeFileSystem: FileSystem = {
   queryCopy: (path, sql) => queryInThread({ path, options: {}, sql }),
   openInodes,
   setModified: (path, timeMs) => utimesSync(path, new Date(), new Date(timeMs)),
-  rename: (from, to) => whenUnlockedSync(() => renameSync(from, to)),
+  rename,
   remove: (path) => whenUnlockedSync(() => remove(path)),
   removeLarge: (path) => whenUnlocked(() => rm(path, { force: true })),
   syncFile,
