@@ -5,7 +5,7 @@
  * @needs clock
  */
 import '../client/fast-signatures.ts';
-import { readFileSync, renameSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, renameSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { openHistory } from '../../src/client/history.ts';
 import type { BackupAccount } from '../../src/client/index.ts';
@@ -57,13 +57,35 @@ describe.each(releasesThatStored('backup-accounts'))('the devices of $version', 
   });
 
   describe('the messenger app on Node', () => {
-    function backupsOf(account: BackupAccount, name: string) {
+    function backupsOf(account: BackupAccount, name: string, cloud = 'cloud') {
       const messenger = new Messenger(stored.path(name));
       onTestFinished(() => messenger.close());
       const { folder, database } = messenger;
-      const remote = folderStorage(stored.path('cloud'));
+      const remote = folderStorage(stored.path(cloud));
       return { messenger, backups: openBackups({ account, folder, database, remote }) };
     }
+
+    // Release 0.8 told no other device of a single vanished file.
+    test.runIf(version !== '0.8')(
+      'gives a new device the vanished photo, after its snapshot is pruned',
+      async () => {
+        cpSync(stored.path('cloud'), stored.path('copy'), { recursive: true });
+        const account = await openInNode(deviceOf('node', 'spare'));
+        const [key, ...earlierKeys] = keysOf('node');
+        expect(await account.unlock({ key })).toMatchObject({ kind: 'done' });
+        const { backups } = backupsOf(account, 'spare-messenger', 'copy');
+        expect(await backups.restore({ accept: ['device-data'] })).toMatchObject({ kind: 'done' });
+        expect(await backups.backUp()).toMatchObject({ kind: 'done' });
+        expect(existsSync(stored.path('spare-messenger/dog.jpg'))).toBe(false);
+        await openHistory({ key, earlierKeys, storage: folderStorage(stored.path('copy')) }).prune({
+          keep: 1,
+        });
+
+        const alert = backups.state.alerts.find(({ kind }) => kind === 'vanished-files');
+        expect(await backups.answer(`${alert?.id}`, 'restore')).toMatchObject({ kind: 'done' });
+        expect(stored.read('spare-messenger/dog.jpg')).toBe('dog.jpg');
+      },
+    );
 
     test('knows its last backup and its vanished photo, restores that photo, and backs up again', async () => {
       const { alerts, lastBackupAtMs } = stored.readJson('backups.json');

@@ -26,7 +26,7 @@ const write = ({ run }: Phone, text: string) => run('sql', `INSERT INTO messages
 const messagesOf = async ({ run }: Phone) => (await run('sql', 'SELECT text FROM messages')).flat();
 const mediaOf = ({ media }: Phone) => digestsOf({ data: media });
 
-/** Turns backups on, and makes a database in WAL mode and three photos. */
+/** Turns backups on, and makes a database in WAL mode three photos, and enough notes that their loss is urgent. */
 async function beginUse(phone: Phone): Promise<void> {
   await phone.run('setUp');
   expect(await phone.run('sql', 'PRAGMA journal_mode = WAL')).toEqual([['wal']]);
@@ -37,6 +37,7 @@ async function beginUse(phone: Phone): Promise<void> {
     const content = randomBytes(PHOTO_BYTES);
     writeFileSync(join(phone.media, name), name.endsWith('.txt') ? content.toString('hex') : content);
   }
+  for (let note = 0; note < 10; note += 1) writeFileSync(join(phone.media, `note-${note}`), `note ${note}`);
 }
 
 export async function backUpAndRestore(phone: Phone, second: Phone): Promise<void> {

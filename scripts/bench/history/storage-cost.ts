@@ -83,6 +83,7 @@ function yearlyCostOf(before: Traffic, after: Traffic) {
   return {
     putsAndListings: round(putsAndListings),
     gets: round(gets),
+    upMB: round(daily('upBytes') / 1e6),
     downMB: round(bytes / 1e6),
     dollars: round(dollars),
   };

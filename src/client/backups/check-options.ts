@@ -13,6 +13,7 @@ const NAMES: readonly (keyof BackupsOptions)[] = [
   'device',
   'appVersion',
   'exclude',
+  'rewrites',
   'followLinks',
   'keepDays',
   'checkBytesPerWeek',
@@ -44,27 +45,42 @@ export function checkCallOptions(options: object, ...known: readonly (keyof Back
 const isPattern = (pattern: unknown): boolean =>
   typeof pattern === 'string' && !/(^|\/)\.{0,2}\/|(^|\/)\.{1,2}$|^$|\\|\*\*/.test(pattern);
 
+function checkPatterns(option: string, patterns: readonly string[]): void {
+  demand(
+    Array.isArray(patterns) && patterns.every(isPattern),
+    `"${option}" as a list of relative paths with "/" between their parts, and without "." or "**"`,
+  );
+  // Refuse the syntax of `.gitignore` and of shells. Read as letters, `['*', '!media']` would leave out every file.
+  const unsupported = patterns.find((pattern) => /[!?[{]/.test(pattern));
+  demand(
+    unsupported === undefined,
+    `"${option}" without "!", "?", "[" and "{", because "*" is its only wildcard: ${JSON.stringify(unsupported)}`,
+  );
+}
+
 /**
  * Validates the options of `openBackups`.
  * @throws `configuration`
  */
 export function checkOptions(options: BackupsOptions): void {
   refuseUnknown(options, NAMES);
-  const { account, remote, folder, database, exclude = [], keepDays = 1, device, appVersion } = options;
+  const {
+    account,
+    remote,
+    folder,
+    database,
+    exclude = [],
+    rewrites = [],
+    keepDays = 1,
+    device,
+    appVersion,
+  } = options;
   const { checkBytesPerWeek, overdueDays, followLinks = [] } = options;
   demand(account instanceof BackupAccount, '"account", from openBackupAccount');
   demand(typeof remote?.put === 'function', '"remote": a storage, such as serverStorage({ url })');
   demand(typeof folder === 'string' && folder !== '', '"folder": the path of the app’s data');
-  demand(
-    Array.isArray(exclude) && exclude.every(isPattern),
-    '"exclude" as a list of relative paths with "/" between their parts, and without "." or "**"',
-  );
-  // Refuse the syntax of `.gitignore` and of shells. Read as letters, `['*', '!media']` would leave out every file.
-  const unsupported = exclude.find((pattern) => /[!?[{]/.test(pattern));
-  demand(
-    unsupported === undefined,
-    `"exclude" without "!", "?", "[" and "{", because "*" is its only wildcard: ${JSON.stringify(unsupported)}`,
-  );
+  checkPatterns('exclude', exclude);
+  checkPatterns('rewrites', rewrites);
   demand(
     Array.isArray(followLinks) && followLinks.every(isPattern),
     '"followLinks" as a list of relative paths with "/" between their parts',

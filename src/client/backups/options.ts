@@ -9,6 +9,9 @@ import type { BackupsProgress } from './state/types.ts';
 /** Runs one SQL statement, and returns its rows: each as an array, or as an object with the columns in their order. */
 export type Query = (sql: string) => readonly object[] | Promise<readonly object[]>;
 
+/** Makes a connection overwrite what it deletes. Otherwise deleted rows stay in the file, and so in its backups. */
+export const SECURE_DELETE = 'PRAGMA secure_delete = ON';
+
 /** The app's SQLite database. Only one process may have it open. */
 export interface AppDatabase {
   /** The database's file: a name in the folder, or an absolute path. */
@@ -70,6 +73,8 @@ export interface BackupsOptions extends Pick<HistoryOptions, 'device' | 'retryDe
    * A pattern must not contain `!`, `?`, `[` or `{`.
    */
   readonly exclude?: readonly string[] | undefined;
+  /** The files that your app empties or shortens on purpose, such as logs, as patterns like those of `exclude`. */
+  readonly rewrites?: readonly string[] | undefined;
   /** The paths in `folder` that may be links to folders, such as `['media']`. No other link is followed. */
   readonly followLinks?: readonly string[] | undefined;
   /** For how many days this device's earlier backups are kept. Default: 30. */

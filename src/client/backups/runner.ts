@@ -152,6 +152,9 @@ export class BackupsRunner implements OpenFolder {
     if (screen === 'signed-out') {
       // Forget the record only once, because the next account object may use the same folder.
       this.account.publisher.watchers.delete(this);
+      // The app deletes its databases next, and their space must be freed then.
+      const files = this.#setup.platform.files();
+      for (const { path } of this.#setup.listed) files.releaseDatabase?.(path);
       return this.#setup.store.forget();
     }
     const key = canBackUp && !isBusy ? await this.account.keyForBackups() : undefined;

@@ -21,7 +21,7 @@ export const lineagesOf = ({ entries }: Entries, ids: readonly string[]): Lineag
   entries.flatMap((entry) => (ids.includes(entry.id) && lineageOf(entry)) || []);
 
 export const heldBy = (snapshots: Entries, ids: readonly string[]): string[] =>
-  lineagesOf(snapshots, ids).flatMap(({ held = [] }) => held);
+  lineagesOf(snapshots, ids).flatMap(({ held = [], heldForFiles = [] }) => [...held, ...heldForFiles]);
 
 export const markOf = (entry: Entry | undefined): string | undefined => lineageOf(entry)?.marks?.slice(-1)[0];
 

@@ -79,6 +79,19 @@ export interface Snapshot {
    * const offset = await snapshot.compare('messages.db', await readFile('messages.db.part'));
    */
   compare(name: string, local: ByteSource, options?: HistoryCallOptions): Promise<number>;
+
+  /** @internal Returns a view in which each of these names has the content of the item that it maps to. */
+  withNames(items: ReadonlyMap<string, string>): Snapshot;
+}
+
+function renameItems(manifest: Manifest, names: ReadonlyMap<string, string>): Manifest {
+  const items = new Map(manifest.items);
+  for (const [name, item] of names) {
+    const stored = manifest.items.get(item);
+    if (stored === undefined) items.delete(name);
+    else items.set(name, { ...stored, name });
+  }
+  return { ...manifest, items };
 }
 
 /** @param onRead called before items are read or restored */
@@ -120,6 +133,8 @@ export function snapshotOf(
     items,
     emptyFolders: manifest.emptyFolders ?? [],
     stream,
+
+    withNames: (names) => snapshotOf(setup, keys, renameItems(manifest, names), info, rivals, onRead),
 
     async read(name, options) {
       const whole = new Uint8Array(find(name).item.bytes);

@@ -17,10 +17,11 @@ describe('vanished files', () => {
     await phone.live(1, 'new', HOUR_MS);
     phone.remove(names[0]!);
     phone.write(names[1]!, '');
-    const { urgentAlerts } = await phone.live(9, 'new', HOUR_MS);
-    expect(urgentAlerts).toMatchObject([{ kind: 'vanished-files', names: names.slice(0, 2) }]);
+    await phone.live(9, 'new', HOUR_MS);
+    const { alerts } = phone;
+    expect(alerts).toMatchObject([{ kind: 'vanished-files', names: names.slice(0, 2) }]);
     phone.restart();
-    expect((await phone.backups.status()).alerts).toContainEqual(urgentAlerts[0]);
+    expect((await phone.backups.status()).alerts).toContainEqual(alerts[0]);
     expect(await phone.answer('vanished-files', 'restore')).toMatchObject({ kind: 'done' });
     expect([phone.digests, phone.kinds]).toEqual([digests, []]);
   });
@@ -138,7 +139,7 @@ describe('vanished files', () => {
     }
     await phone.live(1, 'new', 60_000);
     expect(phone.alerts).toMatchObject([{ kind: 'vanished-files', names: { length: 37 } }]);
-    expect((await phone.backups.list()).length).toBeLessThanOrEqual(32 + 7);
+    expect((await phone.backups.list()).length).toBeLessThanOrEqual(7);
     await phone.answer('vanished-files', 'restore');
     expect([phone.digests, phone.kinds]).toEqual([digests, []]);
   });
@@ -319,7 +320,7 @@ describe('a subscription to Backups', () => {
     await phone.live(1);
     await vi.waitUntil(() => states.at(-1) === phone.backups.state);
     expect(states.filter(({ isBusy, problem }) => isBusy && problem)).toEqual([]);
-    expect(states.at(-1)?.alerts[0]).toMatchObject({ kind: 'vanished-files' });
+    expect(states.at(-1)?.alerts.map(({ kind }) => kind)).toContain('vanished-files');
     unsubscribe();
     const { length } = states;
     await phone.live(1);
@@ -357,8 +358,7 @@ it('a new phone still raises the alert about an emptied database, even if the da
   const phone = await world.phone();
   await phone.restore();
   await phone.live(1);
-  expect(phone.kinds).toEqual(['vanished-data', 'vanished-files']);
-  await phone.answer('vanished-files', 'give-up');
+  expect(phone.kinds).toEqual(['vanished-data']);
   await phone.live(33);
   expect([phone.kinds, (await world.find('old')).messages]).toEqual([['vanished-data'], 3000]);
 });

@@ -4,6 +4,7 @@
 import { existsSync } from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
 import { expect } from 'vitest';
+import { fileNameOf, isVanishedItem } from '../../../src/client/history/lineage/vanished.ts';
 import type { Phone } from './phone.ts';
 import { DAY_MS, type World } from './world.ts';
 
@@ -34,6 +35,7 @@ export class Ledger {
   readonly #keptUntilMs = new Map<string, number>();
   /** The days that must have a snapshot, each with its device's name. */
   readonly #keptDays = new Set<string>();
+  readonly #vanished = new Map<string, readonly string[]>();
   readonly #contents = new Map<string, readonly string[]>();
 
   constructor(world: World) {
@@ -57,9 +59,10 @@ export class Ledger {
               'archive.db',
             )),
           );
+        this.#vanished.set(id, names.filter(isVanishedItem).map(fileNameOf));
         this.#contents.set(id, [...tags, ...names.filter(isPhoto)]);
       }
-      found.set(id, this.#contents.get(id)!);
+      found.set(id, [...this.#contents.get(id)!, ...this.#vanished.get(id)!]);
     }
     return found;
   }

@@ -29,10 +29,11 @@ it('the code samples back up, notify the user, answer alerts, restore, erase and
   const [oldFolder, newerFolder] = [newFolder(), newFolder()];
   const old = await start(oldFolder);
   say(old.database(), 'old', 10);
-  for (const name of ['cat.jpg', 'dog.jpg', 'once.jpg']) writeFileSync(join(oldFolder, name), name);
+  const dogs = Array.from({ length: 10 }, (_, at) => `dog${at}.jpg`);
+  for (const name of ['cat.jpg', ...dogs, 'once.jpg']) writeFileSync(join(oldFolder, name), name);
   await old.scheduledBackup();
   await old.deletePhoto('once.jpg');
-  rmSync(join(oldFolder, 'dog.jpg'));
+  for (const name of dogs) rmSync(join(oldFolder, name));
   await old.scheduledBackup();
   const [alert] = old.backups.state.alerts;
   await old.onAnswer(alert, alert.answers[0]);
@@ -42,9 +43,9 @@ it('the code samples back up, notify the user, answer alerts, restore, erase and
   await newer.atStart();
   expect(await newer.restore()).toMatchObject({ kind: 'done' });
   expect(countIn(newer.database(), 'old')).toBe(10);
-  expect(readdirSync(newerFolder).sort()).toEqual(['.holdfast-backups', 'cat.jpg', 'dog.jpg', 'messages.db']);
+  expect(readdirSync(newerFolder).sort()).toEqual(['.holdfast-backups', 'cat.jpg', ...dogs, 'messages.db']);
   expect(told).toEqual([
-    expect.stringMatching(/^1 file vanished/),
+    expect.stringMatching(/^10 files vanished/),
     expect.stringMatching(/^All earlier backups/),
   ]);
   const [{ id }] = await newer.backups.devices();

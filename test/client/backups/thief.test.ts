@@ -119,7 +119,8 @@ describe('after a rotation', () => {
     await rotate(world, phone);
     const names = phone.photos.slice(1);
     phone.remove(...names);
-    expect((await phone.live(1)).urgentAlerts).toMatchObject([{ kind: 'vanished-files', names }]);
+    await phone.live(1);
+    expect(phone.alerts).toMatchObject([{ kind: 'vanished-files', names }]);
   });
 
   it('a thief’s snapshot with a copied lineage marker cannot keep a new phone from asking about an emptied database', async () => {

@@ -3,6 +3,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, vi } from 'vitest';
+import { isVanishedItem } from '../../../src/client/history/lineage/vanished.ts';
 import { HoldfastError } from '../../../src/client/index.ts';
 import {
   type BackupsOptions,
@@ -97,12 +98,11 @@ export class World {
       const messages = hasDatabase
         ? await this.withDatabaseOf(snapshot, (database) => countIn(database, tag))
         : 0;
-      const photos = snapshot.items.filter(
-        ({ name, bytes }) => bytes > 0 && name.includes(`/${tag}-`),
-      ).length;
+      const stored = snapshot.items.filter(({ name, bytes }) => bytes > 0 && name.includes(`/${tag}-`));
+      const photos = stored.filter(({ name }) => !isVanishedItem(name)).length;
       found.snapshots += 1;
       found.messages = Math.max(found.messages, messages);
-      found.photos = Math.max(found.photos, photos);
+      found.photos = Math.max(found.photos, stored.length);
       if (id === newest) found.inNewest = { messages, photos };
     }
     return found;

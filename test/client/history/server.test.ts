@@ -349,6 +349,33 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('historyHandl
     },
   );
 
+  it('warns once unless a lifecycle rule expires all old versions of the user', async () => {
+    const bucket = await makeBucket(store, 'expiring');
+    await setVersioning(store, 'expiring', 'Enabled');
+    const log = vi.spyOn(console, 'warn').mockReturnValue();
+    onTestFinished(() => log.mockRestore());
+    async function warningsWith(rule?: string) {
+      if (rule !== undefined) {
+        const body = `<LifecycleConfiguration><Rule><ID>a</ID>${rule}</Rule></LifecycleConfiguration>`;
+        const headers = { 'content-md5': hash('md5', body, 'base64') };
+        expect(await store.request('PUT', '/expiring?lifecycle', headers, body)).toMatchObject({
+          status: 200,
+        });
+      }
+      log.mockClear();
+      const { storage } = meteredStorage(handlerOf(bucket), 'ida');
+      for (const name of ['packs/a', 'packs/b']) await storage.put(name, new Uint8Array(1), {});
+      return log.mock.calls.flat();
+    }
+    const expiry =
+      '<NoncurrentVersionExpiration><NoncurrentDays>30</NoncurrentDays></NoncurrentVersionExpiration>';
+    const ruleOf = (status: string, prefix: string) =>
+      `<Status>${status}</Status><Filter><Prefix>${prefix}</Prefix></Filter>${expiry}`;
+    for (const rule of [undefined, ruleOf('Disabled', ''), ruleOf('Enabled', 'logs/')])
+      expect(await warningsWith(rule)).toEqual([expect.stringContaining('old versions never expire')]);
+    expect(await warningsWith(ruleOf('Enabled', ''))).toEqual([]);
+  });
+
   it('reports no freed space in a versioned bucket, and counts and deletes the versions too', async () => {
     const bucket = await makeBucket(store, 'versioned');
     await setVersioning(store, 'versioned', 'Enabled');

@@ -109,7 +109,8 @@ async function backupsResults(account: MobileBackupAccount, { server, user, data
   const kinds: string[] = [(await backups.backUp()).kind];
   await backups.noteDeleted(['deleted']);
   for (const name of ['deleted', 'lost']) disk.remove(`${folder}/${name}`);
-  for (const { id, kind } of (await backups.backUp()).urgentAlerts)
+  await backups.backUp();
+  for (const { id, kind } of backups.state.alerts.filter(({ answers }) => answers.length > 0))
     kinds.push(kind, (await backups.answer(id, 'restore')).kind);
   kinds.push((await backups.restore({ accept: ['device-data'] })).kind);
   unsubscribe();

@@ -11,13 +11,13 @@ import { StorageSpace } from '../remote/space.ts';
 import { describeBackupAt, describeFiles } from '../state/messages.ts';
 import { type Permission, requireConsent } from '../state/problems.ts';
 import {
+  type AwaitedFile,
   type BackupRecord,
   clearedFor,
   isForeign,
   type RecordChange,
-  withAwaited,
   withDeleted,
-  withLosses,
+  withoutLoss,
 } from '../state/record.ts';
 import type { AnswerId, DataAlert } from '../state/types.ts';
 import { backUp } from './back-up.ts';
@@ -26,6 +26,7 @@ import { requireOtherKeysGivenUp } from './erase.ts';
 import { noteRemoved, snapshotsIn } from './maintenance.ts';
 import { earlierSnapshots } from './quota.ts';
 import { beginRestore, cancelRestore, finishRestore, replaceBlockingFiles } from './restore.ts';
+import { awaitVanishedFiles } from './restore-vanished.ts';
 
 type AnswerHandler = (
   context: BackupsContext,
@@ -80,18 +81,6 @@ const verify: AnswerHandler = async (context) => {
   return damaged.length > 0 ? backUpNow(context) : { kind: 'done', message: 'All your backups are intact.' };
 };
 
-/** Marks vanished files as awaited, each from the latest snapshot that has it. */
-async function awaitVanishedFiles(context: BackupsContext, vanished: readonly string[]): Promise<void> {
-  const names = new Set(vanished);
-  // Go through the losses newest first, because the latest loss of a file has its latest content.
-  const groups = [...context.record.losses].reverse().map(({ snapshot, files }) => ({
-    snapshot,
-    files: files.filter(({ name }) => names.delete(name)),
-  }));
-  const source = await findSource(context, groups.find(({ files }) => files.length > 0)?.snapshot ?? '');
-  await context.update((record) => ({ ...withAwaited(record, groups), source: source?.info }));
-}
-
 /** Finds the snapshot from before a corruption. Without a known one, this device's last serves if it is intact. */
 async function snapshotBeforeCorruption(
   context: BackupsContext,
@@ -101,26 +90,22 @@ async function snapshotBeforeCorruption(
   return source?.info.isCorrupt && !knownId ? undefined : source?.entry.id;
 }
 
-/** If an alert names one of the app's databases, returns its snapshot. Only a whole restore can replace a database. */
-function snapshotWithDatabase({ record, layout }: BackupsContext, alert: DataAlert): string | undefined {
-  if (alert.kind !== 'vanished-files' && alert.kind !== 'unrestored-files') return undefined;
-  const groups = alert.kind === 'vanished-files' ? [...record.losses].reverse() : record.awaited;
-  return groups.find(({ files }) => files.some(({ name }) => layout.isDatabase(name)))?.snapshot;
-}
-
 async function beginRestoreFor(
   context: BackupsContext,
   alert: DataAlert,
   permission: Permission,
 ): Promise<void> {
-  const withDatabase = snapshotWithDatabase(context, alert);
-  if (withDatabase !== undefined) return beginRestore(context, { ...permission, id: withDatabase });
   switch (alert.kind) {
     case 'vanished-files':
-      permission.requirePerson();
-      return awaitVanishedFiles(context, alert.names);
-    case 'unrestored-files':
-      return replaceBlockingFiles(context, permission.accept);
+      return awaitVanishedFiles(context, alert.names, permission);
+    case 'unrestored-files': {
+      // Only a whole restore can replace a database.
+      const isDatabase = ({ name }: AwaitedFile): boolean => context.layout.isDatabase(name);
+      const id = context.record.awaited.find(({ files }) => files.some(isDatabase))?.snapshot;
+      return id
+        ? beginRestore(context, { ...permission, id })
+        : replaceBlockingFiles(context, permission.accept);
+    }
     case 'vanished-data':
       return beginRestore(context, { ...permission, id: alert.snapshotId });
     case 'corrupt-database': {
@@ -140,8 +125,11 @@ const restore: AnswerHandler = async (context, alert, permission) => {
   return result;
 };
 
-const withoutRollback = (record: BackupRecord, snapshot: string | undefined): RecordChange =>
-  withLosses(record, (loss) => (loss.snapshot === snapshot ? { ...loss, needsRollback: false } : loss));
+/** Returns the items in which the snapshots carry the vanished files of these names. */
+function itemsOfVanished({ vanished }: BackupRecord, names: readonly string[]): string[] {
+  const named = new Set(names);
+  return vanished.filter(({ name }) => named.has(name)).map(({ item }) => item);
+}
 
 /**
  * Plans the answer `give-up` for an alert.
@@ -150,21 +138,23 @@ const withoutRollback = (record: BackupRecord, snapshot: string | undefined): Re
 function planGiveUp(alert: DataAlert): readonly [string, (record: BackupRecord) => RecordChange] | undefined {
   switch (alert.kind) {
     case 'vanished-files':
-    case 'unrestored-files':
+    case 'unrestored-files': {
+      const awaited = alert.kind === 'unrestored-files' ? alert.names : [];
       return [
         `${describeFiles(alert.names)} will leave your backups for good.`,
-        (record) => withDeleted(record, alert.names),
+        (record) => withDeleted(record, [...awaited, ...itemsOfVanished(record, alert.names)]),
       ];
+    }
     case 'vanished-data':
       return [
         `What has vanished since ${describeBackupAt(alert.timeMs)} will leave your backups for good.`,
-        (record) => withoutRollback(record, alert.snapshotId),
+        (record) => withoutLoss(record, alert.snapshotId),
       ];
     case 'corrupt-database':
       return [
         `What was damaged or lost after ${describeBackupAt(alert.timeMs)} will leave your backups for good.`,
         (record) => ({
-          ...withoutRollback(record, alert.snapshotId),
+          ...withoutLoss(record, alert.snapshotId),
           dismissed: [...record.dismissed, `${alert.kind} since ${record.corruptSince}`],
         }),
       ];

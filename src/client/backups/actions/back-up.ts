@@ -23,6 +23,7 @@ import {
 } from '../state/problems.ts';
 import { isForeign } from '../state/record.ts';
 import type { BackupResult } from '../state/types.ts';
+import { dropUnfinishedUploads } from './delete.ts';
 import { deliverAwaited, expectAwaited } from './deliver.ts';
 import { checkIfDue, markKey, markTurnedOff, prune } from './maintenance.ts';
 import { adoptOldNote } from './old-restore-note.ts';
@@ -30,6 +31,7 @@ import { checkOverwritten } from './overwritten.ts';
 import { saveWithinQuota } from './quota.ts';
 import { expectReplaced, saveReplaced } from './replaced-data.ts';
 import type { SavedSnapshot } from './snapshot.ts';
+import { finishSweep, sweepBytesFor } from './sweep.ts';
 
 export type BackupOutcome = Omit<BackupResult, 'urgentAlerts'>;
 
@@ -74,7 +76,9 @@ async function save(
   // Note the backup as interrupted until it ends.
   if (await hasData(context)) await context.update(({ problem = INTERRUPTED }) => ({ problem }));
   const snapshot = (): Promise<SavedSnapshot> =>
-    withPreparedData(context, (data) => saveWithinQuota(context, remote, data));
+    withPreparedData(context, (data) =>
+      saveWithinQuota(context, remote, data, maintains ? sweepBytesFor(data) : 0),
+    );
   let saved = await snapshot();
   // A snapshot counts only once nothing that it reuses is known to be overwritten.
   if ((await checkOverwritten(context, remote)).includes(saved.id)) saved = await snapshot();
@@ -84,6 +88,7 @@ async function save(
   // If the check finds the new snapshot damaged, back up again. That replaces the damage, so the person need
   // not wait a day for a usable backup.
   if ((await checkIfDue(context, remote, saved.hasMetDamage)).includes(saved.id)) onSaved(await snapshot());
+  await finishSweep(context, remote, saved);
 }
 
 /** Says why a snapshot lacks files, if the developer can mend that. */
@@ -156,7 +161,10 @@ export async function backUp(context: BackupsContext, isScheduled = true): Promi
   context.progress.finish('replaced-data');
   if (isScheduled && !errors.some(isTemporary)) await attempt(deliverAwaited(context));
   const isOff = context.account.state.screen === 'off';
-  if (isOff) await markTurnedOff(context).catch(unlessFailed);
+  if (isOff)
+    await dropUnfinishedUploads(context)
+      .then(() => markTurnedOff(context))
+      .catch(unlessFailed);
   const described = resultOf(saved, errors, context.record.aside.length > 0);
   const result = isOff ? asTurnedOff(described) : described;
   await context.update(() => ({ problem: result.problem }), true).catch(() => undefined);

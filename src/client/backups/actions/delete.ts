@@ -5,7 +5,8 @@ import { BackupAccount } from '../../account/backup-account.ts';
 import { type ActionResult, EarlyResult, STATE_CHANGED } from '../../account/results.ts';
 import { betweenReadings } from '../../account/runner.ts';
 import { type Catalogue, describeEntry } from '../../history/catalogue.ts';
-import { heldBy } from '../../history/entry.ts';
+import { heldBy, lineageOf } from '../../history/entry.ts';
+import { keyIdOf } from '../../history/format/epoch.ts';
 import { deleteAll } from '../../history/prune/collector.ts';
 import { listAll } from '../../history/prune/prune.ts';
 import type { BackupsContext } from '../context.ts';
@@ -37,9 +38,9 @@ function planDeletion(context: BackupsContext, catalogue: Catalogue, target: Bac
   const ids = snapshotsOnlyIn(catalogue, entry.id, context.record);
   refuseIfRestoring(context.record, (id) => ids.includes(id));
   const name = describeBackup(describeEntry(catalogue, entry));
-  const vanished = heldBy(catalogue, [entry.id]).some((id) => ids.includes(id))
-    ? ', and with what had vanished from that device'
-    : '';
+  const hasVanished =
+    lineageOf(entry)?.vanishedFiles || heldBy(catalogue, [entry.id]).some((id) => ids.includes(id));
+  const vanished = hasVanished ? ', and with what had vanished from that device' : '';
   const listed = catalogue.backups
     .filter(({ id }) => ids.includes(id))
     .map((other) => withOwnMarked(context.record, describeEntry(catalogue, other)));
@@ -74,7 +75,8 @@ export async function deleteBackup(
     planDeletion(context, latest, target).ids.filter((id) => ids.includes(id)),
   );
   await noteRemoved(context, pruned);
-  await context.update(({ last, losses, otherBackup }) => ({
+  await context.update(({ last, losses, vanished, otherBackup }) => ({
+    vanished: vanished.filter(({ snapshot }) => !ids.includes(snapshot)),
     last: last && !ids.includes(last.id) ? last : undefined,
     losses: losses.filter(({ snapshot }) => !ids.includes(snapshot)),
     otherBackup: otherBackup && !ids.includes(otherBackup.backup.id) ? otherBackup : undefined,
@@ -102,6 +104,28 @@ async function emptyStorage(context: BackupsContext): Promise<void> {
     if ((await screenNow(context)) !== 'off') throw new EarlyResult(STATE_CHANGED);
     for (const [folder, listing] of listings) await deleteAll(session, folder, [...listing.keys()]);
   }
+}
+
+/**
+ * Deletes what a backup has uploaded after another device had emptied the storage. Call it while backups are off. No
+ * restore can use objects without any snapshot.
+ */
+export async function dropUnfinishedUploads(context: BackupsContext): Promise<void> {
+  const [key] = await context.account.keysForRestore();
+  if (key === undefined) return;
+  const remote = await context.remoteOf(key, false);
+  const session = await remote.session();
+  const [records, manifests] = [await session.list('snapshots'), await session.list('manifests')];
+  if ([...records.keys()].some((id) => manifests.has(id))) return;
+  const uploads = [...(await listAll(session))]
+    .filter(([folder]) => folder !== 'floors')
+    .map(([folder, listing]) => ({
+      folder,
+      names: [...listing.keys()].filter((name) => keyIdOf(name) === remote.keyId),
+    }));
+  // As in `emptyStorage`, the check must come after the listing.
+  if (uploads.every(({ names }) => names.length === 0) || (await screenNow(context)) !== 'off') return;
+  for (const { folder, names } of uploads) await deleteAll(session, folder, names);
 }
 
 /** Turns backups off first, so that no device uploads anything again, and then empties the storage. */

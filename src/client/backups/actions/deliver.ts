@@ -6,7 +6,7 @@ import type { BackupsContext } from '../context.ts';
 import { stampOfFile } from '../local/app-data.ts';
 import { moveFileAside } from '../local/aside.ts';
 import { withDeliveryJournal } from '../local/delivered.ts';
-import { databaseOf } from '../local/layout.ts';
+import { databaseOf, isSystemFile } from '../local/layout.ts';
 import { isInUse, isOpenDatabase } from '../local/open-databases.ts';
 import { removePartialFiles } from '../local/settle.ts';
 import { hasWholePages } from '../local/sqlite-files.ts';
@@ -60,7 +60,8 @@ export function expectAwaited({ progress, record }: BackupsContext): void {
 }
 
 /** Lists a snapshot's ordinary files, which are restored into the folder as they are. */
-export function plainFilesOf({ layout }: BackupsContext, snapshot: Snapshot): AwaitedFile[] {
+export function plainFilesOf(context: BackupsContext, snapshot: Snapshot): AwaitedFile[] {
+  const { layout } = context;
   const databases = layout.databases.map((file) => layout.nameIn(snapshot, file));
   // Release 0.9 stored the shared memory of an open database, which SQLite builds anew.
   const isSharedMemory = (name: string): boolean =>
@@ -68,7 +69,7 @@ export function plainFilesOf({ layout }: BackupsContext, snapshot: Snapshot): Aw
     snapshot.items.some((item) => item.name === databaseOf(name) && hasWholePages(item.bytes));
   return snapshot.items
     .filter(({ name }) => !databases.includes(databaseOf(name)) && layout.isPlainFile(layout.pathOf(name)))
-    .filter(({ name }) => !isSharedMemory(name))
+    .filter(({ name }) => !isSharedMemory(name) && !(isSystemFile(name) && stampOfFile(context, name)))
     .map(({ name, bytes }) => ({ name, bytes }));
 }
 
@@ -92,6 +93,10 @@ async function deliverFrom(
       groupOf.set(file.name, group);
     }
   const { files, layout } = context;
+  const items = new Map(
+    [...byName.values()].flatMap(({ name, item }) => (item ? [[name, item] as const] : [])),
+  );
+  const source = items.size > 0 ? snapshot.withNames(items) : snapshot;
   const placement: Omit<Placement, 'onPlaced'> = {
     isWanted: (name) => !context.isDeleted(name),
     mayOverwrite: (name, { bytes, stamp }) => bytes === 0 || stamp === byName.get(name)?.overwrites,
@@ -101,7 +106,7 @@ async function deliverFrom(
   const needed = new Set([...byName.keys()].map((name) => layout.volumeOf(name)));
   for (const volume of layout.volumes.filter((name) => needed.has(name)))
     await withDeliveryJournal(context, async (onPlaced) => {
-      const { failed } = await restoreFiles(files, snapshot, layout.folder, {
+      const { failed } = await restoreFiles(files, source, layout.folder, {
         ...context.during('files'),
         // Compare the size too, because another snapshot may have another file under this name.
         only: ({ name, bytes }) => byName.get(name)?.bytes === bytes && layout.volumeOf(name) === volume,

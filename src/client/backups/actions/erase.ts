@@ -19,6 +19,9 @@ import { adoptOldNote } from './old-restore-note.ts';
 import { roomIn, saveWithinQuota, trySnapshot } from './quota.ts';
 import type { SavedSnapshot } from './snapshot.ts';
 
+const OLD_VERSIONS =
+  ' The storage keeps old versions of your backups for a time, which still have it. No device can delete those.';
+
 const refuseFull = (): never =>
   refuse(
     'storage-full',
@@ -161,13 +164,14 @@ export async function erase(
   if (blockedBy.length > 0)
     refuse('other-device', 'Another device is backing up, so deleted data may be left. Try again.');
   const catalogue = await remote.catalogue();
+  const versions = context.options.remote.keepsDeleted?.() ? OLD_VERSIONS : '';
   if (catalogue.entries.every(({ id }) => id === repacked.id))
-    return { kind: 'done', message: 'Your backups no longer have anything that you deleted.' };
+    return { kind: 'done', message: `What you deleted is gone from your backups.${versions}` };
   const others = catalogue.backups
     .filter(({ id }) => id !== repacked.id)
     .map((entry) => describeEntry(catalogue, entry));
   return {
     kind: 'done',
-    message: `This device’s backup no longer has anything that you deleted. Other backups stay, and may still have it.${describeBackups(others)}`,
+    message: `What you deleted is gone from this device’s backup.${versions} Other backups stay, and may still have it.${describeBackups(others)}`,
   };
 }

@@ -6,7 +6,7 @@ import { bytesOf } from '../../history/lineage/gone.ts';
 import { ancestorsOf } from '../../history/lineage/marks.ts';
 import { foreignManifests } from '../../history/prune/shared-packs.ts';
 import type { BackupsContext } from '../context.ts';
-import { type PreparedData, sizesOfFiles } from '../local/app-data.ts';
+import { contentOf, type PreparedData, sizesOfFiles } from '../local/app-data.ts';
 import { lossSinceReset } from '../remote/comparisons.ts';
 import { knownBackupOf, otherDevicesBackups } from '../remote/devices.ts';
 import { holdersIn } from '../remote/holders.ts';
@@ -16,7 +16,14 @@ import { hasCode } from '../state/problems.ts';
 import type { FullQuota } from '../state/record.ts';
 import { prune, WEEK_MS } from './maintenance.ts';
 import { noteOtherBackup } from './other-devices.ts';
-import { noteLoss, type SavedSnapshot, type SnapshotOptions, saveSnapshot } from './snapshot.ts';
+import {
+  isGoneOnPurpose,
+  noteLoss,
+  noteVanished,
+  type SavedSnapshot,
+  type SnapshotOptions,
+  saveSnapshot,
+} from './snapshot.ts';
 
 /**
  * An attempt that exceeds the quota wastes everything it has uploaded. If more than this could be wasted, it is
@@ -97,8 +104,9 @@ export async function earlierSnapshots(
   space: StorageSpace,
   withPinned: boolean,
 ): Promise<string[]> {
-  const needed = [record.chosen, ...[...record.losses, ...record.awaited].map(({ snapshot }) => snapshot)];
-  return (await space.earlierSnapshots(withPinned)).filter((id) => !needed.includes(id));
+  const open = [...record.losses, ...record.vanished, ...record.awaited];
+  const needed = new Set([record.chosen, ...open.map(({ snapshot }) => snapshot)]);
+  return (await space.earlierSnapshots(withPinned)).filter((id) => !needed.has(id));
 }
 
 /**
@@ -119,17 +127,13 @@ async function findEarlier(
 
 /** Estimates the upload of what has changed in the databases since the last backup. */
 async function bytesOfChanges(
-  { record, files }: BackupsContext,
+  context: BackupsContext,
   space: StorageSpace,
   data: PreparedData,
 ): Promise<number> {
   let total = 0;
-  for (const { database, path, changes } of data.copies)
-    total += await space.bytesToUpdate(
-      record.last?.id,
-      database.name,
-      changes?.content() ?? files.read(path),
-    );
+  for (const copy of data.copies)
+    total += await space.bytesToUpdate(context.record.last?.id, copy.database.name, contentOf(context, copy));
   return total;
 }
 
@@ -174,9 +178,11 @@ async function beginUnderKey(
 ): Promise<void> {
   const catalogue = await remote.catalogue();
   const previous = context.record.last?.id ?? context.record.restoredFrom;
-  const loss =
-    previous && !catalogue.keys.epochOf(previous) && (await lossSinceReset(context, previous, data));
-  if (loss) await noteLoss(context, loss);
+  if (previous !== undefined && !catalogue.keys.epochOf(previous)) {
+    const found = await lossSinceReset(context, previous, data, (name) => isGoneOnPurpose(context, name));
+    await noteVanished(context, found?.vanished ?? []);
+    if (found?.loss) await noteLoss(context, found.loss);
+  }
   // If all snapshots belong to another key, write a small first snapshot. Otherwise no prune could delete an upload
   // that exceeded the quota: prunes keep packs that are older than this key's first record.
   if (catalogue.entries.length === 0 && foreignManifests(catalogue).length > 0)
@@ -185,17 +191,19 @@ async function beginUnderKey(
 
 /**
  * Saves a snapshot. If the quota is full, it falls back to the database and the files that fit.
+ * @param sweepBytes for the first try, as in `SnapshotOptions`
  * @throws `disk-full` if not even the database fits
  */
 export async function saveWithinQuota(
   context: BackupsContext,
   remote: RemoteHistory,
   data: PreparedData,
+  sweepBytes = 0,
 ): Promise<SavedSnapshot> {
   await noteOtherBackup(context, remote, data.marks);
   if (keyIdOf(context.record.last?.id ?? '') !== remote.keyId) await beginUnderKey(context, remote, data);
   const wasFull = context.record.full !== undefined;
-  let saved = wasFull ? undefined : await trySnapshot(context, remote, data, {});
+  let saved = wasFull ? undefined : await trySnapshot(context, remote, data, { sweepBytes });
   // Try twice, because the leftovers of an interrupted backup may block the first try.
   for (let tries = 0; tries < 2; tries += 1)
     saved ??= await trySnapshot(context, remote, data, WITHOUT_NEW_FILES);

@@ -8,6 +8,7 @@ import type { FileInfo } from '../../history/files/file-system.ts';
 import { hasLog } from '../../history/files/list-files.ts';
 import { LOG_SUFFIXES } from '../../history/files/restore-files.ts';
 import type { SizedItem } from '../../history/format/record.ts';
+import { vanishedIn } from '../../history/lineage/vanished.ts';
 import type { Snapshot } from '../../history/snapshot.ts';
 import type { ItemInfo, SnapshotInfo } from '../../history/types.ts';
 import { throwIfAborted } from '../../vault/transport/abort.ts';
@@ -139,6 +140,7 @@ function planSwap(
       .flatMap((file) => itemsOfDatabase(context, snapshot, file))
       .map(({ name }) => name),
     emptyFolders: snapshot.emptyFolders,
+    vanished: vanishedIn(id, snapshot.items),
     earlierDeletions: record.deleted.length,
     mark,
     change,

@@ -4,8 +4,10 @@ import { union } from '../../history/device-state.ts';
 import { itemOfFile } from '../../history/files/file-item.ts';
 import { FileList } from '../../history/files/list-files.ts';
 import { LOG_SUFFIXES } from '../../history/files/restore-files.ts';
+import { type VanishedFile, vanishedIn } from '../../history/lineage/vanished.ts';
 import type { Item } from '../../history/types.ts';
 import type { BackupsContext } from '../context.ts';
+import { sizeOfFile } from '../local/app-data.ts';
 import { asideFoldersOf, asideMainOf, hasBrokenLink, removeAside } from '../local/aside.ts';
 import { unsealKey } from '../local/database-key.ts';
 import { databaseOf } from '../local/layout.ts';
@@ -13,7 +15,7 @@ import type { RemoteHistory } from '../remote/remote-history.ts';
 import { hasCode } from '../state/problems.ts';
 import { filesToReplace, matcherOf, type ReplacedData } from '../state/record.ts';
 import { prune, writePins } from './maintenance.ts';
-import { itemsOfFolder, policyOf } from './snapshot.ts';
+import { itemsOfFolder, noteVanished, policyOf } from './snapshot.ts';
 
 async function movedItemsOf(context: BackupsContext, { id }: ReplacedData): Promise<Item[]> {
   const { files, layout, database, control, options } = context;
@@ -38,6 +40,25 @@ async function movedItemsOf(context: BackupsContext, { id }: ReplacedData): Prom
   return items;
 }
 
+/** Returns a function that tells whether the restore brings a file, or has brought it. */
+function restoredFilesTest(context: BackupsContext): (file: VanishedFile) => boolean {
+  const awaited = new Map(
+    context.record.awaited.flatMap(({ files }) => files.map(({ name, bytes }) => [name, bytes] as const)),
+  );
+  return ({ name, bytes }) => (awaited.get(name) ?? sizeOfFile(context, name)) === bytes;
+}
+
+/** @param unsaved the files that could not be uploaded, and so must not be overwritten */
+function noteUploaded(context: BackupsContext, id: string, unsaved: ReadonlySet<string>): Promise<void> {
+  return context.update(({ unpinned, awaited }) => ({
+    unpinned: union(unpinned, [id]),
+    awaited: awaited.map((group) => ({
+      ...group,
+      files: group.files.map((file) => (unsaved.has(file.name) ? { ...file, overwrites: undefined } : file)),
+    })),
+  }));
+}
+
 /** @returns whether the device's earlier backup stays listed until the restored data is backed up */
 async function upload(context: BackupsContext, remote: RemoteHistory, aside: ReplacedData): Promise<boolean> {
   const moved = await movedItemsOf(context, aside);
@@ -46,6 +67,7 @@ async function upload(context: BackupsContext, remote: RemoteHistory, aside: Rep
   const { items: present } = await itemsOfFolder(context, (name) => waiting.has(name));
   const isDeleted = matcherOf(aside.deleted);
   let endsBackup = false;
+  let vanished: readonly VanishedFile[] = [];
   const isMoved = ({ name }: { readonly name: string }): boolean => moved.some((item) => item.name === name);
   const otherDatabases = aside.otherDatabases?.filter(isMoved);
   const policy = policyOf(context, remote, {
@@ -67,21 +89,21 @@ async function upload(context: BackupsContext, remote: RemoteHistory, aside: Rep
         replacedBy: { mark: aside.restoredMark },
         restoredFrom: aside.restoredFrom,
         isDeleted: (name) => policy.isDeleted(name) || isDeleted(name),
-        onPublished({ lineage }) {
+        onPublished({ id: snapshot, lineage }, { manifest }) {
+          vanished = vanishedIn(snapshot, [...manifest.items.values()]);
           endsBackup = Boolean(lineage.replaced?.ids.length);
         },
       },
     },
   );
+  // The restored data does not descend from this snapshot, so its next backup learns of these files from the record.
+  const isRestored = restoredFilesTest(context);
+  await noteVanished(
+    context,
+    vanished.filter((file) => !isRestored(file)),
+  );
   const unsaved = new Set(skipped.map(({ name }) => name));
-  await context.update(({ unpinned, awaited }) => ({
-    unpinned: union(unpinned, [id]),
-    // A file that could not be uploaded must not be overwritten.
-    awaited: awaited.map((group) => ({
-      ...group,
-      files: group.files.map((file) => (unsaved.has(file.name) ? { ...file, overwrites: undefined } : file)),
-    })),
-  }));
+  await noteUploaded(context, id, unsaved);
   const unreadable = moved.find(({ name }) => unsaved.has(name));
   if (unreadable) fail('device-storage', `the replaced ${unreadable.name} cannot be read`);
   await writePins(context, remote);

@@ -72,7 +72,12 @@ export async function replaceBlockingFiles(
     snapshot,
     asideId: aside.id,
     hasEnded: false,
-    files: files.map(({ name, bytes }) => ({ name, bytes, overwrites: stampOfFile(context, name) })),
+    files: files.map(({ name, bytes, item }) => ({
+      name,
+      bytes,
+      item,
+      overwrites: stampOfFile(context, name),
+    })),
   });
   await context.update((record) => ({
     aside: [...record.aside, aside],

@@ -3,30 +3,31 @@ import { assert, fail } from '#protocol/base';
 import { inBackground } from '../../history/concurrency.ts';
 import { union } from '../../history/device-state.ts';
 import { itemOfFile } from '../../history/files/file-item.ts';
-import { LIMITS, type Manifest } from '../../history/format/manifest.ts';
+import { LIMITS } from '../../history/format/manifest.ts';
 import type { SizedItem } from '../../history/format/record.ts';
-import type { Published } from '../../history/lineage/descent.ts';
+import type { Contents, Published } from '../../history/lineage/descent.ts';
 import { bytesOf } from '../../history/lineage/gone.ts';
+import { isVanishedItem, type VanishedFile, vanishedIn } from '../../history/lineage/vanished.ts';
 import { KEEP_DAYS } from '../../history/prune/days.ts';
 import { unlessDamaged } from '../../history/session.ts';
 import type { BackedUp, Item } from '../../history/types.ts';
 import type { BackupPolicy, ReportedLoss } from '../../history/writer/policy.ts';
 import type { BackupsContext } from '../context.ts';
 import {
+  contentOf,
   listFiles,
   otherDatabasesIn,
   type PreparedData,
   type ReadableCopy,
-  sizeOfFile,
   sizesOfFiles,
 } from '../local/app-data.ts';
-import { isSameFile } from '../local/layout.ts';
+import { isSameFile, isSystemFile } from '../local/layout.ts';
 import { isSidecar, withoutOpenDatabases } from '../local/open-databases.ts';
 import { itemOfLink, namesOfSkipped, type SkippedFiles, sortSkipped } from '../local/skipped.ts';
 import { databaseIn, lossSince } from '../remote/comparisons.ts';
 import type { RemoteHistory } from '../remote/remote-history.ts';
 import { withUnreadable } from '../state/alerts.ts';
-import { awaitedNames, withoutLostFiles } from '../state/record.ts';
+import { awaitedNames, withVanished } from '../state/record.ts';
 import { withOtherDevices } from './other-devices.ts';
 
 export interface SnapshotOptions {
@@ -39,6 +40,8 @@ export interface SnapshotOptions {
   readonly repack?: boolean;
   /** The snapshot does not count as the last backup. */
   readonly isPreliminary?: boolean;
+  /** About how many bytes the sweep may upload again. By default none. */
+  readonly sweepBytes?: number;
 }
 
 export interface SavedSnapshot extends SkippedFiles {
@@ -47,31 +50,42 @@ export interface SavedSnapshot extends SkippedFiles {
   readonly findings: readonly string[];
   /** True if a pack of the previous snapshot was missing from the storage's listing. */
   readonly hasMetDamage: boolean;
+  /** True if packs with deleted data are due, which the sweep's budget did not cover. */
+  readonly isSweepDue: boolean;
 }
 
 export function noteLoss(context: BackupsContext, loss: ReportedLoss): Promise<void> {
   return context.update(({ losses, unpinned, replaced }) => {
-    const files = loss.files.filter(({ name }) => !context.isDeleted(name));
-    if (files.length === 0 && !loss.needsRollback && loss.held.length === 0) return {};
-    // Keep the data loss alert from an interrupted backup, even if the database has grown again since.
-    const open = losses.find(({ snapshot, needsRollback }) => needsRollback && snapshot === loss.snapshot);
-    const noted = { ...loss, files, ...(open && { needsRollback: true, held: union(open.held, loss.held) }) };
+    const open = losses.find(({ snapshot }) => snapshot === loss.snapshot);
     return {
-      losses: [...losses.filter(({ snapshot }) => snapshot !== loss.snapshot), noted],
+      losses: [
+        ...losses.filter((other) => other !== open),
+        { ...loss, held: union(open?.held ?? [], loss.held) },
+      ],
       unpinned: union(unpinned, [loss.snapshot]),
       replaced: replaced.filter(({ id }) => !loss.held.includes(id)),
     };
   });
 }
 
+export async function noteVanished(context: BackupsContext, files: readonly VanishedFile[]): Promise<void> {
+  if (files.length > 0) await context.update((record) => withVanished(record, files));
+}
+
+/** Tells whether a file's absence is no loss. */
+export const isGoneOnPurpose = (context: BackupsContext, name: string): boolean =>
+  context.isDeleted(name) ||
+  (!isVanishedItem(name) &&
+    (context.layout.isExcluded(name) || isSystemFile(name) || isSidecar(context, name)));
+
 const isLinkToDatabase = ({ files, layout }: BackupsContext, name: string): boolean =>
   layout.databases.some(({ path }) => isSameFile(files, path, layout.pathOf(name)));
 
-const itemOfCopy = (context: BackupsContext, { database, path, changes }: ReadableCopy): Item =>
-  changes?.item() ?? {
-    ...itemOfFile(context.files, database.name, path),
-    inPlace: context.database !== undefined,
-  };
+function itemOfCopy(context: BackupsContext, copy: ReadableCopy): Item {
+  const item = itemOfFile(context.files, copy.database.name, copy.path);
+  if (context.database === undefined) return item;
+  return copy.changes?.item() ?? { ...item, inPlace: true, data: () => contentOf(context, copy) };
+}
 
 /** @param mayUpload as in `SnapshotOptions` */
 export async function itemsOfFolder(context: BackupsContext, mayUpload: SnapshotOptions['mayUpload']) {
@@ -115,7 +129,8 @@ export function policyOf(context: BackupsContext, remote: RemoteHistory, data: K
     keepDays: context.options.keepDays ?? KEEP_DAYS,
     awaited: awaitedNames(record),
     held: [],
-    heldForRollback: [],
+    vanished: [],
+    sweepBytes: 0,
     onOffer: [],
     change: undefined,
     replacedBy: undefined,
@@ -123,9 +138,11 @@ export function policyOf(context: BackupsContext, remote: RemoteHistory, data: K
     database: database && usedBytes !== undefined ? { name: mainName, bytes: usedBytes } : undefined,
     otherDatabases,
     emptyFolders: [],
-    isDeleted: (name) => context.isDeleted(name) || layout.isExcluded(name) || isSidecar(context, name),
+    isDeleted: (name) => isGoneOnPurpose(context, name),
+    isRewritten: (name) => layout.isRewritten(name),
     databaseIn: async (id) => database && databaseIn(remote, id, mainName, control).catch(unlessDamaged),
     onLoss: async () => undefined,
+    onVanished: async () => undefined,
     onMissingPacks: () => undefined,
     onPublished: () => undefined,
     yieldToEventLoop: () => context.files.yieldToEventLoop(),
@@ -135,7 +152,7 @@ export function policyOf(context: BackupsContext, remote: RemoteHistory, data: K
 /** The results that a backup reports through its policy's callbacks. */
 interface PolicyReports {
   hasMetDamage: boolean;
-  published?: Published & { readonly manifest: Manifest };
+  published?: Published & Pick<Contents, 'manifest' | 'vanished'>;
 }
 
 function ownPolicyOf(
@@ -144,7 +161,7 @@ function ownPolicyOf(
   data: PreparedData,
   reports: PolicyReports,
 ): BackupPolicy {
-  const { losses, restoredFrom, onOffer, change, vacuumed } = context.record;
+  const { losses, vanished, restoredFrom, onOffer, change, vacuumed } = context.record;
   const damage = inBackground(data.integrity.then((found) => found.damage));
   return {
     ...policyOf(context, remote, { ...data, damage, otherDatabases: otherDatabasesIn(data) }),
@@ -153,13 +170,14 @@ function ownPolicyOf(
     change,
     vacuumed,
     held: losses.flatMap(({ held }) => held),
-    heldForRollback: losses.flatMap(({ held, needsRollback }) => (needsRollback ? held : [])),
+    vanished,
+    onVanished: (files) => noteVanished(context, files),
     onLoss: (loss) => noteLoss(context, loss),
     onMissingPacks() {
       reports.hasMetDamage = true;
     },
-    onPublished(published, manifest) {
-      reports.published = { ...published, manifest };
+    onPublished(published, { manifest, vanished: found }) {
+      reports.published = { ...published, manifest, vanished: found };
     },
   };
 }
@@ -168,7 +186,7 @@ export async function saveSnapshot(
   context: BackupsContext,
   remote: RemoteHistory,
   data: PreparedData,
-  { mayUpload, repack = false, isPreliminary }: SnapshotOptions = {},
+  { mayUpload, repack = false, isPreliminary, sweepBytes = 0 }: SnapshotOptions = {},
 ): Promise<SavedSnapshot> {
   const { replaced } = context.record;
   // Keep the app's reported deletions after a preliminary backup, because the next backup compares with the same
@@ -181,6 +199,7 @@ export async function saveSnapshot(
   const policy: BackupPolicy = {
     ...ownPolicyOf(context, remote, data, reports),
     emptyFolders,
+    sweepBytes,
     countSkipped: (skipped) => namesOfSkipped(sortSkipped(context, items, skipped, misnamed)).length,
   };
   const result = await remote.backUp(items, {
@@ -200,10 +219,11 @@ export async function saveSnapshot(
   for (const { changes } of data.copies) await changes?.noteStored(published.manifest);
 
   const skipped = sortSkipped(context, items, result.skipped, misnamed);
-  await noteResult(context, remote, result, { ...published, ...skipped, items, deleted });
+  await noteResult(context, result, { ...published, ...skipped, deleted });
   const { damage, findings } = await data.integrity;
   if (!isPreliminary) await noteLastBackup(context, result.id, published, damage > 0);
-  return { ...skipped, id: result.id, findings, hasMetDamage };
+  const { sweptDays = 0, dayCount = 0 } = published.lineage;
+  return { ...skipped, id: result.id, findings, hasMetDamage, isSweepDue: sweptDays <= dayCount };
 }
 
 function noteLastBackup(
@@ -227,59 +247,33 @@ function noteLastBackup(
   }));
 }
 
-interface NewSnapshot extends Published, SkippedFiles {
-  readonly manifest: Manifest;
-  readonly items: readonly Item[];
+interface NewSnapshot extends Published, SkippedFiles, Pick<Contents, 'manifest' | 'vanished'> {
   /** The deletions that the app had reported before the files were listed. */
   readonly deleted: readonly string[];
 }
 
-/**
- * Describes the vanished files that were carried over into the new snapshot, because too many other snapshots are
- * already protected from pruning.
- */
-function carriedIn(context: BackupsContext, { id, manifest, items, unreadable }: NewSnapshot): ReportedLoss {
-  const expected = new Set([...items.map(({ name }) => name), ...awaitedNames(context.record)]);
-  const folders = unreadable.filter((name) => name.endsWith('/'));
-  const files = [...manifest.items.values()]
-    .filter(
-      ({ name }) =>
-        !expected.has(name) && !context.isDeleted(name) && sizeOfFile(context, name) === undefined,
-    )
-    .filter(({ name }) => !folders.some((folder) => name.startsWith(folder)))
-    .map(({ name, bytes }) => ({ name, bytes }));
-  return { snapshot: id, timeMs: context.clock(), held: [], files, needsRollback: false };
-}
-
-async function noteResult(
-  context: BackupsContext,
-  remote: RemoteHistory,
-  result: BackedUp,
-  made: NewSnapshot,
-): Promise<void> {
-  const { id, held, skipped, missing, checkDue } = result;
+async function noteResult(context: BackupsContext, result: BackedUp, made: NewSnapshot): Promise<void> {
+  const { id, held, missing, checkDue } = result;
   const { losses, replaced } = context.record;
   const explained = new Set([
     ...losses.flatMap((loss) => loss.held),
     ...replaced.map((other) => other.id),
     ...(made.lineage.onOffer ?? []),
   ]);
-  const found = [carriedIn(context, made)];
-  for (const other of held) if (!explained.has(other)) found.push(await lossSince(remote, other, id));
-
-  const saved = new Set(made.items.map(({ name }) => name));
-  for (const { name } of skipped) saved.delete(name);
-  const isSettled = ({ name, bytes }: SizedItem): boolean =>
-    context.layout.isExcluded(name) ||
-    (saved.has(name) &&
-      (bytes === 0 || context.layout.isDatabase(name) || Boolean(sizeOfFile(context, name))));
+  const inherited = held.filter((other) => !explained.has(other)).map((other) => lossSince(made, other));
+  const { uncarried } = made.vanished;
+  const vanished = [...vanishedIn(id, [...made.manifest.items.values()]), ...uncarried];
   const neededBytes = bytesOf(sizesOfFiles(context, made.leftOut));
   await context.update((record) => {
-    // The new snapshot contains or protects all vanished files that its parent contained.
-    const earlier = record.losses.filter((loss) => loss.held.length > 0 || loss.snapshot !== record.last?.id);
+    const deleted = record.deleted.slice(made.deleted.length);
     return {
-      deleted: record.deleted.slice(made.deleted.length),
-      ...withoutLostFiles({ ...record, losses: [...earlier, ...found] }, isSettled),
+      deleted,
+      losses: [...record.losses, ...inherited],
+      ...withVanished({ ...record, vanished: [], deleted }, vanished),
+      unpinned: union(
+        record.unpinned,
+        uncarried.map(({ snapshot }) => snapshot),
+      ),
       ...withUnreadable(record, made),
       // Record the omitted files immediately, because the rest of this backup may fail every time.
       ...(record.full && neededBytes > 0 && { full: { ...record.full, leftOut: made.leftOut, neededBytes } }),

@@ -11,6 +11,7 @@ import type { CopiedData, Database, MarkedData } from './database.ts';
 import { readKey, requireWayToKey } from './database-key.ts';
 import type { Integrity } from './integrity.ts';
 import type { DatabaseFile } from './layout.ts';
+import { withoutGaps } from './page-gaps.ts';
 import { readJsonLines, writeJsonLines } from './text-files.ts';
 
 /** The content of a database, or of the file of marks. */
@@ -33,6 +34,12 @@ export interface PreparedData extends Omit<CopiedData, 'changes' | 'hasCipher'> 
 
 export const otherDatabasesIn = ({ copies }: PreparedData): SizedItem[] =>
   copies.slice(1).map(({ database, usedBytes }) => ({ name: database.name, bytes: usedBytes }));
+
+/** Reads a copy as a backup uploads it. */
+export const contentOf = (
+  { files }: BackupsContext,
+  { path, changes }: ReadableCopy,
+): AsyncIterable<Uint8Array> => changes?.content() ?? withoutGaps(files.read(path), files.stat(path).bytes);
 
 export const listFiles = (
   { files, layout, control }: BackupsContext,

@@ -5,7 +5,7 @@
  * a hint: without it, all chunks count as changed.
  */
 import { concatBytes, equalBytes, fail, HoldfastError } from '#protocol/base';
-import type { FileSystem } from '../../history/files/file-system.ts';
+import type { FileSystem, ReadDatabase } from '../../history/files/file-system.ts';
 import { parentOf } from '../../history/files/restore-files.ts';
 import { requireRoomForCopy } from '../../history/files/room.ts';
 import type { Block, Chunk, FindChunk } from '../../history/format/chunk-table.ts';
@@ -14,6 +14,7 @@ import { piecesOfSize, splitInto, streamOf } from '../../history/source.ts';
 import type { Item } from '../../history/types.ts';
 import { throwIfAborted } from '../../vault/transport/abort.ts';
 import type { DatabaseFile } from './layout.ts';
+import { readingWithoutGaps } from './page-gaps.ts';
 import { readBytes } from './text-files.ts';
 
 const CHUNK_BYTES = chunkBytesOf(true);
@@ -35,11 +36,10 @@ const digestIn = (list: Uint8Array, row: number): Uint8Array =>
 const hashIn = (list: Uint8Array, row: number): Uint8Array =>
   list.subarray(row * ROW_BYTES + DIGEST_BYTES, (row + 1) * ROW_BYTES);
 
-export type ReadDatabase = NonNullable<FileSystem['readDatabase']>;
-
 export class ChangedChunks {
   readonly #files: FileSystem;
-  readonly #read: ReadDatabase;
+  readonly #readFile: ReadDatabase;
+  #read: ReadDatabase;
   readonly #database: DatabaseFile;
   readonly #signal: AbortSignal | undefined;
   #bytes = 0;
@@ -55,6 +55,7 @@ export class ChangedChunks {
     signal: AbortSignal | undefined,
   ) {
     this.#files = files;
+    this.#readFile = read;
     this.#read = read;
     this.#database = database;
     this.#signal = signal;
@@ -65,6 +66,7 @@ export class ChangedChunks {
     const { path, copy, chunkList } = this.#database;
     const earlier = await readBytes(this.#files, chunkList).catch(() => undefined);
     this.#bytes = this.#files.stat(path).bytes;
+    this.#read = readingWithoutGaps(this.#readFile, path, this.#bytes);
     this.#isCopied = new Uint8Array(Math.ceil(this.#bytes / CHUNK_BYTES));
     this.#list = new Uint8Array(this.#isCopied.length * ROW_BYTES);
     this.#list.set(earlier?.subarray(0, this.#list.length) ?? []);

@@ -2,22 +2,23 @@
 import { fail } from '#protocol/base';
 import { inBackground } from '../../history/concurrency.ts';
 import { waitForNextTick } from '../../history/files/file-item.ts';
-import type { FileSystem } from '../../history/files/file-system.ts';
+import type { FileSystem, ReadDatabase } from '../../history/files/file-system.ts';
 import { parentOf } from '../../history/files/restore-files.ts';
 import { requireRoomForCopy } from '../../history/files/room.ts';
 import { withRetries } from '../../history/retry.ts';
 import { throwIfAborted } from '../../vault/transport/abort.ts';
 import { allEnded } from '../../vault/transport/all-settled.ts';
-import type { AppDatabase, Query } from '../options.ts';
+import { type AppDatabase, type Query, SECURE_DELETE } from '../options.ts';
 import { unlessUnavailable } from '../state/problems.ts';
 import { inAppCallback } from './app-callback.ts';
 import { filesOpenedBy, onFile, refuseOtherFile } from './attached.ts';
-import { ChangedChunks, type ReadDatabase } from './changed-chunks.ts';
+import { ChangedChunks } from './changed-chunks.ts';
 import { Connection, runSteps, type Steps } from './connection.ts';
 import { checkIntegrity, checkWhole, type Integrity } from './integrity.ts';
 import { type DatabaseFile, isSameFile } from './layout.ts';
 import type { ListedDatabase } from './listed-databases.ts';
 import { addMark, claim, type DatabaseMarks, hasRows, nameOwner, readMarks } from './marks.ts';
+import { dropRowIdGuards, rebuild } from './rebuild.ts';
 
 /**
  * How often to try a WAL checkpoint while the SDK holds the connection. Another connection may write between the
@@ -182,7 +183,7 @@ export class Database {
     this.#files.remove(this.file.chunkList);
     return this.#whenFree(function* (connection) {
       const before = yield* readMarks(connection);
-      yield* connection.rows(`VACUUM ${connection.schema}`);
+      yield* rebuild(connection);
       return (yield* readMarks(connection)).usedBytes / before.usedBytes;
     });
   }
@@ -274,6 +275,8 @@ export class Database {
     const stampBeforeMark = this.stamp();
     if (this.#isMain) yield* connection.transaction(addMark(connection));
     yield* nameOwner(connection, this.#owner);
+    yield* dropRowIdGuards(connection);
+    yield* connection.rows(SECURE_DELETE);
     return { hasCipher, hasRows: yield* hasRows(connection), stampBeforeMark };
   }
 

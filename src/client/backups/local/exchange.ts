@@ -77,6 +77,7 @@ async function syncFoldersOf({ files }: BackupsContext, moves: readonly Move[]):
 }
 
 function moveAside({ files }: BackupsContext, { path, aside }: Move): void {
+  files.releaseDatabase?.(path);
   // Move the database before its logs, because it is not complete without them.
   for (const suffix of ['', ...LOG_SUFFIXES])
     if (files.find(path + suffix)?.bytes) files.rename(path + suffix, aside + suffix);

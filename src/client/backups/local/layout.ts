@@ -36,7 +36,14 @@ export interface DatabaseFile {
   readonly chunkList: string;
 }
 
-/** Turns a pattern of the option `exclude` into a test of a file's name, which also matches all below a folder. */
+/** What macOS, Windows, Linux desktops and network file systems put into folders, and remove again. */
+const SYSTEM_FILE =
+  /(^|\/)(\.DS_Store|\._[^/]*|\.localized|(eh)?Thumbs\.db|desktop\.ini|\.directory|\.(nfs|fuse_hidden)[0-9a-f]+)$|(^|\/)\.(Spotlight-V100|fseventsd|Trashes|TemporaryItems)(\/|$)/i;
+
+/** Tells whether the system makes this file. It is backed up, but raises no alert. */
+export const isSystemFile = (name: string): boolean => SYSTEM_FILE.test(name);
+
+/** Turns a pattern of `exclude` or `rewrites` into a test of a file's name, which also matches all below a folder. */
 function regExpOf(pattern: string): RegExp {
   const literals = pattern
     .replace(/\/$/, '')
@@ -74,6 +81,7 @@ export class Layout {
    */
   readonly volumes: readonly string[];
   readonly #excluded: readonly RegExp[];
+  readonly #rewritten: readonly RegExp[];
   readonly #files: () => FileSystem;
   /** The paths under which the databases were found. A link gives one several. */
   readonly #databaseByPath: Map<string, DatabaseFile>;
@@ -82,7 +90,11 @@ export class Layout {
   constructor(
     folder: string,
     [main = `${folder}/${MARKS_FILE}`, ...others]: readonly string[],
-    { exclude = [], followLinks = [] }: Pick<BackupsOptions, 'exclude' | 'followLinks'>,
+    {
+      exclude = [],
+      rewrites = [],
+      followLinks = [],
+    }: Pick<BackupsOptions, 'exclude' | 'rewrites' | 'followLinks'>,
     files: () => FileSystem,
   ) {
     this.folder = folder;
@@ -91,6 +103,7 @@ export class Layout {
     this.main = this.#describe(main, '');
     this.databases = [this.main, ...others.map((path) => this.#describe(path, `-${baseNameOf(path)}`))];
     this.#excluded = exclude.map(regExpOf);
+    this.#rewritten = rewrites.map(regExpOf);
     this.#files = files;
     this.#databaseByPath = new Map(this.databases.map((file) => [file.path, file]));
   }
@@ -164,6 +177,11 @@ export class Layout {
   /** Tells whether the app's option `exclude` leaves this file out. */
   matchesExclude(name: string): boolean {
     return !this.#isNameOfDatabase(name) && this.#excluded.some((pattern) => pattern.test(name));
+  }
+
+  /** Tells whether the app's option `rewrites` names this file. */
+  isRewritten(name: string): boolean {
+    return this.#rewritten.some((pattern) => pattern.test(name));
   }
 
   #isNameOfDatabase(name: string): boolean {

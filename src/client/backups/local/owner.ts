@@ -8,7 +8,7 @@ import { Epoch, keyIdOf } from '../../history/format/epoch.ts';
 import { secretOf } from '../../vault/account.ts';
 import type { BackupsContext } from '../context.ts';
 import { refuseForeign } from '../state/problems.ts';
-import { asOwnedBy, clearedFor, isForeign } from '../state/record.ts';
+import { clearedFor, isForeign } from '../state/record.ts';
 import { hasAnything, presentDatabases } from './app-data.ts';
 import type { Database } from './database.ts';
 
@@ -35,7 +35,7 @@ export async function claimFolder(context: BackupsContext): Promise<void> {
   }
   const found = await ownerByKey(context);
   if (found === undefined) return;
-  await context.update((record) => asOwnedBy(record, found), true);
+  await context.update(() => ({ owner: found }), true);
   await claimFolder(context);
 }
 

@@ -2,6 +2,7 @@
 import { fail, propertiesOf } from '#protocol/base';
 import type { FileSystem } from '../../history/files/file-system.ts';
 import { inTurn } from '../../vault/call-queue.ts';
+import { withVanishedFilesApart } from '../state/old-losses.ts';
 import { type BackupRecord, EMPTY_RECORD, type RecordChange, withDeleted } from '../state/record.ts';
 import type { BackupsProgress } from '../state/types.ts';
 import { appendJsonLines, readJsonLines, writeJsonLines } from './text-files.ts';
@@ -154,7 +155,7 @@ export class RecordStore {
     const { version, ...record } = propertiesOf(saved);
     if (typeof version === 'number' && version > VERSION)
       fail('unrecognised', `a later release wrote ${this.#path}: update this program`);
-    const read = { ...EMPTY_RECORD, ...(version === VERSION && record) };
+    const read = withVanishedFilesApart({ ...EMPTY_RECORD, ...(version === VERSION && record) });
     return deletions.length === 0 ? read : { ...read, ...withDeleted(read, deletions.flat().map(String)) };
   }
 

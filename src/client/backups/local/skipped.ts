@@ -7,7 +7,7 @@ import { KEEPS_CHANGING, NO_ROOM } from '../../history/writer/items.ts';
 import { BEYOND_LIMITS } from '../../history/writer/limits.ts';
 import type { BackupsContext } from '../context.ts';
 import { sizeOfFile } from './app-data.ts';
-import { databaseOf } from './layout.ts';
+import { databaseOf, isSystemFile } from './layout.ts';
 import { OPEN_DATABASE } from './open-databases.ts';
 
 export interface SkippedFiles {
@@ -44,7 +44,9 @@ export function sortSkipped(
   misnamed: readonly string[],
 ): SkippedFiles {
   // Ignore files that do not exist: a restore has yet to deliver them, or they were deleted during the backup.
-  const exists = ({ name }: { readonly name: string }): boolean => sizeOfFile(context, name) !== undefined;
+  // Ignore the system's files too.
+  const exists = ({ name }: { readonly name: string }): boolean =>
+    sizeOfFile(context, name) !== undefined && !isSystemFile(name);
   const unopened = new Set(items.filter((item) => item.mayBeFolder && exists(item)).map(({ name }) => name));
   const isFolder = (name: string): boolean =>
     unlessFailing(() => context.files.stat(context.layout.pathOf(name)).kind) === 'folder' ||

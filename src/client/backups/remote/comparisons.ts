@@ -2,9 +2,9 @@
 
 import { lineageOf } from '../../history/entry.ts';
 import type { SizedItem } from '../../history/format/record.ts';
-import { renamedSince } from '../../history/lineage/contents.ts';
+import type { Published } from '../../history/lineage/descent.ts';
 import { measureLoss } from '../../history/lineage/gone.ts';
-import { Collector } from '../../history/prune/collector.ts';
+import { isVanishedItem, type VanishedFile } from '../../history/lineage/vanished.ts';
 import { unlessDamaged } from '../../history/session.ts';
 import type { Snapshot } from '../../history/snapshot.ts';
 import type { ReportedLoss } from '../../history/writer/policy.ts';
@@ -17,6 +17,7 @@ import {
   sizesOfFiles,
   stampsOfFiles,
 } from '../local/app-data.ts';
+import { sizeAt } from '../local/page-gaps.ts';
 import { SQLITE_HEADER } from '../local/sqlite-files.ts';
 import { hasCode } from '../state/problems.ts';
 import { awaitedNames } from '../state/record.ts';
@@ -41,9 +42,7 @@ export async function databaseIn(
   for await (const start of snapshot.stream(name, control)) {
     if (String.fromCharCode(...start.subarray(0, SQLITE_HEADER.length)) !== SQLITE_HEADER) break;
     const header = new DataView(start.buffer, start.byteOffset, start.length);
-    // SQLite stores a page size of 65,536 as 1, because it does not fit into the field.
-    const pageBytes =
-      header.getUint16(HEADER.pageSizeAt) === 1 ? 65_536 : header.getUint16(HEADER.pageSizeAt);
+    const pageBytes = sizeAt(header, HEADER.pageSizeAt);
     return { name, bytes: item.bytes - pageBytes * header.getUint32(HEADER.freePagesAt) };
   }
   return { name, bytes: item.bytes };
@@ -80,13 +79,15 @@ async function renamedOnDevice(
 
 /**
  * Compares the device's data with its snapshot from before a reset, which a backup under the new key cannot read.
- * @returns undefined if nothing is lost, or that snapshot is gone
+ * @param isGoneOnPurpose tells whether a file's absence is no loss
+ * @returns undefined if that snapshot is gone
  */
 export async function lossSinceReset(
   context: BackupsContext,
   id: string,
   data: PreparedData,
-): Promise<ReportedLoss | undefined> {
+  isGoneOnPurpose: (name: string) => boolean,
+): Promise<{ readonly loss: ReportedLoss | undefined; readonly vanished: VanishedFile[] } | undefined> {
   const { layout, control } = context;
   const source = await findSource(context, id);
   const snapshot = source && (await openSource(context, source));
@@ -102,7 +103,7 @@ export async function lossSinceReset(
     now.set(name, { name, bytes: context.files.stat(path).bytes });
   const awaited = new Set(awaitedNames(context.record));
   const isExplained = (name: string): boolean =>
-    awaited.has(name) || context.isDeleted(name) || layout.isExcluded(name);
+    awaited.has(name) || isVanishedItem(name) || isGoneOnPurpose(name);
   const missing = snapshot.items.filter(
     ({ name }) => !isExplained(name) && sizeOfFile(context, name) === undefined,
   );
@@ -116,26 +117,15 @@ export async function lossSinceReset(
     },
     (name) => isExplained(name) || renamed.has(name),
   );
-  if (files.length === 0 && !needsRollback) return undefined;
-  return { snapshot: id, timeMs: source.info.timeMs, held: [id], files, needsRollback };
+  return {
+    loss: needsRollback ? { snapshot: id, timeMs: source.info.timeMs, held: [id] } : undefined,
+    vanished: files.map((file) => ({ ...file, snapshot: id, item: file.name })),
+  };
 }
 
-/** Describes the data loss for which a snapshot is protected, for a device that did not see the loss happen. */
-export async function lossSince(remote: RemoteHistory, held: string, latest: string): Promise<ReportedLoss> {
-  const catalogue = await remote.catalogue();
-  const collector = new Collector(await remote.session(), catalogue);
-  const entryOf = (id: string) => catalogue.entries.find((entry) => entry.id === id);
-  const recordOf = (id: string) => entryOf(id)?.record?.content;
-  const [before, next] = await Promise.all(
-    [held, latest].map(entryOf).map((entry) => entry && collector.manifestOf(entry, true)),
-  );
-  const renamed = before && next && renamedSince(before, next);
-  const sizesIn = (manifest: typeof before) => ({ items: manifest?.items ?? new Map(), database: undefined });
-  const { files } = measureLoss(sizesIn(before), sizesIn(next), (name) => renamed?.has(name) === true);
-  // Read `needsRollback` from the snapshot's record. Sizes cannot show it: an emptied database may have grown
-  // again.
-  const needsRollback = !recordOf(latest)?.lineage?.heldForFiles?.includes(held);
-  const damageIn = (id: string): number => recordOf(id)?.lineage?.damage ?? 0;
-  const isCorruption = needsRollback && damageIn(latest) > damageIn(held);
-  return { snapshot: held, timeMs: recordOf(held)?.timeMs, held: [held], files, needsRollback, isCorruption };
+/** Describes the loss for which a new snapshot protects another, for a device that did not see the loss happen. */
+export function lossSince({ catalogue, lineage }: Published, held: string): ReportedLoss {
+  const before = catalogue.entries.find(({ id }) => id === held)?.record?.content;
+  const isCorruption = (lineage.damage ?? 0) > (before?.lineage?.damage ?? 0);
+  return { snapshot: held, timeMs: before?.timeMs, held: [held], isCorruption };
 }

@@ -2,6 +2,7 @@
 import { fail } from '#protocol/base';
 import type { Catalogue } from '../../history/catalogue.ts';
 import { lineageOf } from '../../history/entry.ts';
+import { bytesOf } from '../../history/lineage/gone.ts';
 import type { BackupsContext } from '../context.ts';
 import { deviceNameOf } from '../state/messages.ts';
 import type { BackupRecord } from '../state/record.ts';
@@ -31,12 +32,9 @@ export async function holdersIn(
       ownBytes,
     });
   }
-  const lost = (isData: boolean): string[] =>
-    losses.flatMap(({ needsRollback, held }) => (needsRollback === isData ? held : []));
   const replaced = catalogue.entries.filter((entry) => lineageOf(entry)?.replaced).map(({ id }) => id);
   const groups = [
-    ['vanished-data', 'Vanished data', lost(true)],
-    ['vanished-files', 'Vanished files', lost(false)],
+    ['vanished-data', 'Vanished data', losses.flatMap(({ held }) => held)],
     ['replaced-data', 'Data that a restore replaced', replaced],
   ] as const;
   const backups = lastBackupsIn(catalogue).map(({ id }) => id);
@@ -47,6 +45,14 @@ export async function holdersIn(
     const ownBytes = (await space.bytesOf([...kept, ...ids])) - (await space.bytesOf(kept));
     holders.push({ kind, label, bytes: await space.bytesOf(ids), ownBytes });
   }
+  const vanishedBytes = bytesOf(record.vanished);
+  if (vanishedBytes > 0)
+    holders.push({
+      kind: 'vanished-files',
+      label: 'Vanished files',
+      bytes: vanishedBytes,
+      ownBytes: vanishedBytes,
+    });
   if (otherKeyBytes > 0)
     holders.push({
       kind: 'other-key',

@@ -53,9 +53,7 @@ function backupsIn({ catalogue, isCurrent }: StoredHistory): readonly Entry[] {
     ? backups
     : entries.filter((entry) => entry.status === 'ok' && !lineageOf(entry)?.replaced);
   const { heads } = claimedAncestry;
-  const keptForData = lineagesOf(catalogue, heads).flatMap(({ held = [], heldForFiles = [] }) =>
-    held.filter((id) => !heldForFiles.includes(id)),
-  );
+  const keptForData = lineagesOf(catalogue, heads).flatMap(({ held = [] }) => held);
   const isEarlierDayOf = (entry: Entry, later: Entry): boolean =>
     keyIdOf(later.id) === keyIdOf(entry.id) &&
     keys.isBefore(entry.id, later.id) &&

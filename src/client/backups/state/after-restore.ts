@@ -9,12 +9,13 @@ import {
   type SwapUndo,
   withAwaited,
   withoutAwaited,
+  withVanished,
 } from './record.ts';
 
 /**
- * Updates the record after a restore has replaced the database. It keeps the alerts about files that the restored
- * snapshot lacks, and forgets the others. The snapshots of those alerts stay, and the next backup raises the alerts
- * again if needed.
+ * Updates the record after a restore has replaced the database. It keeps the vanished files that the restored
+ * snapshot lacks, adds those that it carries, and forgets the other losses. The snapshots of those stay, and the next
+ * backup raises their alerts again if needed.
  * @param databaseStamp undefined if the app may have written to the restored database
  */
 export function afterCommit(
@@ -28,12 +29,8 @@ export function afterCommit(
   const isDeleted = matcherOf(deleted);
   const awaited = { ...swap.awaited, files: swap.awaited.files.filter(({ name }) => !isDeleted(name)) };
   const restored = new Set([...namesIn([awaited]), ...databaseItems]);
-  const losses = record.losses.map((loss) => ({
-    ...loss,
-    files: loss.files.filter(({ name }) => !restored.has(name)),
-    held: loss.needsRollback ? [] : loss.held,
-    needsRollback: false,
-  }));
+  const sizes = new Map(awaited.files.map(({ name, bytes }) => [name, bytes]));
+  const vanished = record.vanished.filter(({ name, bytes }) => sizes.get(name) !== bytes);
   return {
     commit: undefined,
     chosen: undefined,
@@ -56,7 +53,8 @@ export function afterCommit(
     restoredFrom: awaited.snapshot,
     proposed: undefined,
     ...withAwaited({ ...record, ...withoutAwaited(record, (name) => restored.has(name)) }, [awaited]),
-    losses: losses.filter(({ files }) => files.length > 0),
+    losses: [],
+    ...withVanished({ ...record, vanished, deleted }, swap.vanished ?? []),
   };
 }
 
@@ -66,9 +64,9 @@ export function afterCommit(
  * which the person may have wanted to keep. Vanished files go back to their alert instead.
  */
 export function afterCancel(record: BackupRecord): RecordChange {
-  const { awaited, losses, deleted, onOffer, lastBeforeRestore } = record;
+  const { awaited, deleted, onOffer, lastBeforeRestore } = record;
   const open = awaited.filter(
-    ({ hasEnded, snapshot }) => !hasEnded && !losses.some((loss) => loss.snapshot === snapshot),
+    ({ hasEnded, files }) => !hasEnded && files.some(({ item }) => item === undefined),
   );
   const offered = open.map(({ snapshot }) => snapshot);
   if (offered.length > 0 && lastBeforeRestore !== undefined) offered.push(lastBeforeRestore);

@@ -2,6 +2,7 @@
 import { DAY_MS } from '#protocol/base';
 import type { AccountState } from '../../account/state/types.ts';
 import { digestOfIds } from '../../history/format/epoch.ts';
+import { batchOf } from '../../history/lineage/vanished.ts';
 import { describeAlert, labelOf } from './messages.ts';
 import {
   awaitedNames,
@@ -49,6 +50,9 @@ const RULES: readonly ((alertInput: AlertInput) => readonly AlertCondition[])[] 
   checkDue,
   idleBackups,
 ];
+
+/** The alert about vanished files is urgent if one backup has found this many gone. */
+const MANY_FILES = 10;
 
 const digestOf = (names: readonly string[]): string =>
   digestOfIds(names.map((name) => `${name}\0`)).slice(0, 16);
@@ -125,7 +129,7 @@ export function withUnreadable(record: BackupRecord, { unreadable, changing }: U
 function corruptDatabase({ record }: AlertInput): readonly AlertCondition[] {
   const kind = 'corrupt-database';
   // A restore loses the latest data, so it is never the first answer while backups still work.
-  const losses = record.losses.filter(({ needsRollback, isCorruption }) => needsRollback && isCorruption);
+  const losses = record.losses.filter(({ isCorruption }) => isCorruption);
   if (losses.length > 0)
     return losses.map(({ snapshot, timeMs }) => ({
       details: { kind, snapshotId: snapshot, timeMs },
@@ -145,7 +149,7 @@ function corruptDatabase({ record }: AlertInput): readonly AlertCondition[] {
 
 function vanishedData({ record }: AlertInput): readonly AlertCondition[] {
   return record.losses
-    .filter(({ needsRollback, isCorruption }) => needsRollback && !isCorruption)
+    .filter(({ isCorruption }) => !isCorruption)
     .map(({ snapshot, timeMs }) => ({
       details: { kind: 'vanished-data', snapshotId: snapshot, timeMs },
       cause: snapshot,
@@ -155,12 +159,22 @@ function vanishedData({ record }: AlertInput): readonly AlertCondition[] {
 }
 
 function vanishedFiles({ record }: AlertInput): readonly AlertCondition[] {
-  if (record.losses.length === 0) return [];
+  if (record.vanished.length === 0) return [];
   const awaited = new Set(namesIn(record.awaited));
-  const names = namesIn(record.losses).filter((name) => !awaited.has(name));
-  if (names.length === 0) return [];
-  const details = { kind: 'vanished-files', names } as const;
-  return [{ details, cause: digestOf(names), isUrgent: true, answers: ['restore', 'give-up'] }];
+  const files = record.vanished.filter(({ name }) => !awaited.has(name));
+  if (files.length === 0) return [];
+  const counts = new Map<string, number>();
+  for (const batch of files.map(batchOf)) counts.set(batch, (counts.get(batch) ?? 0) + 1);
+  const isUrgent = [...counts.values()].some((count) => count >= MANY_FILES);
+  const names = namesIn([{ files }]);
+  return [
+    {
+      details: { kind: 'vanished-files', names },
+      cause: digestOf(names),
+      isUrgent,
+      answers: ['restore', 'give-up'],
+    },
+  ];
 }
 
 function otherAccount({ isForeign, record }: AlertInput): readonly AlertCondition[] {
@@ -207,10 +221,12 @@ function unfinishedRestore({ record: { chosen, source }, isBusy }: AlertInput): 
   return [{ details, cause: chosen, isUrgent: false, answers: ['restore', 'cancel-restore'] }];
 }
 
-function fullStorage({ record: { full, awaited, losses, chosen } }: AlertInput): readonly AlertCondition[] {
+function fullStorage({ record }: AlertInput): readonly AlertCondition[] {
+  const { full, awaited, losses, vanished, chosen } = record;
   if (!full?.neededBytes) return [];
   const { leftOut: names, neededBytes, earlier, otherKeyBytes, holders = [], largest } = full;
-  const mayDeleteOthers = otherKeyBytes > 0 && awaited.length + losses.length === 0 && chosen === undefined;
+  const mayDeleteOthers =
+    otherKeyBytes > 0 && awaited.length + losses.length + vanished.length === 0 && chosen === undefined;
   return [
     {
       details: { kind: 'storage-full', names, neededBytes, holders },

@@ -136,7 +136,7 @@ export function describeAlert(alert: DataAlertDetails, record: BackupRecord, isO
     case 'vanished-data':
       return `Much of your data has vanished since ${describeBackupAt(alert.timeMs)}. If you did not delete it, restore that backup.`;
     case 'vanished-files':
-      return `${describeFiles(alert.names)} vanished from this device. If that was not you, bring them back. They stay in your backups until you answer.`;
+      return `${describeFiles(alert.names)} vanished from this device, wholly or in part. If that was not you, bring them back. They stay in your backups until you answer.`;
     case 'unrestored-files':
       return describeUnrestoredFiles(alert, record);
     case 'storage-full':

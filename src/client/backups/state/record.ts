@@ -3,11 +3,14 @@ import type { AccountProblem } from '../../account/state/types.ts';
 import { digestOfIds } from '../../history/format/epoch.ts';
 import { foldersOf } from '../../history/format/manifest.ts';
 import type { DataChange, SizedItem } from '../../history/format/record.ts';
+import { isVanishedItem, type VanishedFile } from '../../history/lineage/vanished.ts';
 import type { SnapshotInfo } from '../../history/types.ts';
 import type { ReportedLoss, Vacuumed } from '../../history/writer/policy.ts';
 import type { SpaceHolder } from './types.ts';
 
 export interface AwaitedFile extends SizedItem {
+  /** Set for a vanished file: its name in the snapshot. */
+  readonly item?: string | undefined;
   /** The stamp of the local file that the person has agreed to replace. */
   readonly overwrites?: string | undefined;
   /** True if the restore has found another file in its place. */
@@ -108,6 +111,8 @@ export interface DatabaseSwap extends IncomingDatabases {
   /** The items of the snapshot that are databases and their logs. */
   readonly databaseItems?: readonly string[] | undefined;
   readonly emptyFolders?: readonly string[] | undefined;
+  /** The vanished files that the snapshot carries. */
+  readonly vanished?: readonly VanishedFile[] | undefined;
   /** The key of the restored databases, itself encrypted under the backup key. */
   readonly sealedKey?: string | undefined;
   /** How many deletions the app had noted before. Later ones concern the restored data. */
@@ -186,6 +191,7 @@ export interface BackupRecord {
   /** The files and folders that the app has named as deleted since the last backup began. */
   readonly deleted: readonly string[];
   readonly losses: readonly ReportedLoss[];
+  readonly vanished: readonly VanishedFile[];
   readonly aside: readonly ReplacedData[];
   /** The snapshots that were only partly restored since the last backup, and stay listed as a device's backup. */
   readonly onOffer: readonly string[];
@@ -205,6 +211,7 @@ export const EMPTY_RECORD: BackupRecord = {
   awaited: [],
   deleted: [],
   losses: [],
+  vanished: [],
   aside: [],
   onOffer: [],
   idle: [],
@@ -266,17 +273,6 @@ export const filesToReplace = ({ awaited }: BackupRecord, asideId: string): Read
 export const isForeign = ({ owner }: BackupRecord, own: string): boolean =>
   owner !== undefined && owner !== own;
 
-/**
- * Records the first owner, and migrates the record of release 0.8. That release recorded no owner, and protected no
- * snapshot if only a few files had vanished.
- */
-export function asOwnedBy({ losses }: BackupRecord, owner: string): RecordChange {
-  return {
-    owner,
-    losses: losses.map((loss) => (loss.held.length > 0 ? loss : { ...loss, held: [loss.snapshot] })),
-  };
-}
-
 /** Clears everything that describes the storage. Replaced data is kept, because it exists only on the device. */
 export function clearedFor(record: BackupRecord, owner: string): RecordChange {
   const unset = Object.fromEntries(Object.keys(record).map((name) => [name, undefined]));
@@ -297,30 +293,42 @@ export function withMark(
   };
 }
 
-function withReplaced({ replaced, mark }: BackupRecord, ids: readonly string[]): RecordChange {
+/** Lets these protected snapshots expire, unless one of the remaining losses needs them. */
+export function withReleased(
+  { replaced, mark, losses }: BackupRecord,
+  held: readonly string[],
+): RecordChange {
   if (mark === undefined) return {};
+  const ids = held.filter((id) => !losses.some((loss) => loss.held.includes(id)));
   return {
     replaced: [...replaced.filter(({ id }) => !ids.includes(id)), ...ids.map((id) => ({ id, mark }))],
   };
 }
 
-/**
- * Applies a change to each loss. A loss with nothing left is dropped, which releases the snapshots that only
- * it protects.
- */
-export function withLosses(record: BackupRecord, change: (loss: ReportedLoss) => ReportedLoss): RecordChange {
-  const all = record.losses.map(change);
-  const losses = all.filter(({ files, needsRollback }) => needsRollback || files.length > 0);
-  const stillHeld = new Set(losses.flatMap(({ held }) => held));
-  const released = all.flatMap(({ held }) => held.filter((id) => !stillHeld.has(id)));
-  return { losses, ...withReplaced(record, released) };
+/** Ends the alert about the loss since this snapshot. */
+export function withoutLoss(record: BackupRecord, snapshot: string | undefined): RecordChange {
+  const losses = record.losses.filter((loss) => loss.snapshot !== snapshot);
+  const held = record.losses.flatMap((loss) => (loss.snapshot === snapshot ? loss.held : []));
+  return { losses, ...withReleased({ ...record, losses }, held) };
 }
 
-export const withoutLostFiles = (
-  record: BackupRecord,
-  isSettled: (file: SizedItem) => boolean,
-): RecordChange =>
-  withLosses(record, (loss) => ({ ...loss, files: loss.files.filter((file) => !isSettled(file)) }));
+/** Leaves out the vanished files that have been given up, or deleted on purpose. */
+export const unlessDeleted = (
+  files: readonly VanishedFile[],
+  isDeleted: (name: string) => boolean,
+): VanishedFile[] =>
+  files.filter(({ name, item, isNameTaken }) => !isDeleted(item) && (isNameTaken || !isDeleted(name)));
+
+/** Adds vanished files to the record. A later entry for the same item replaces the earlier one. */
+export function withVanished(
+  { vanished, deleted }: BackupRecord,
+  files: readonly VanishedFile[],
+): RecordChange {
+  const keyOf = ({ item, snapshot }: VanishedFile): string =>
+    isVanishedItem(item) ? item : `${snapshot} ${item}`;
+  const all = new Map([...vanished, ...files].map((file) => [keyOf(file), file]));
+  return { vanished: unlessDeleted([...all.values()], matcherOf(deleted)) };
+}
 
 /** Records that these files were deleted on purpose, so that they are neither restored nor reported as lost. */
 export function withDeleted(record: BackupRecord, names: readonly string[]): RecordChange {
@@ -328,7 +336,7 @@ export function withDeleted(record: BackupRecord, names: readonly string[]): Rec
   return {
     deleted: [...record.deleted, ...names],
     ...withoutAwaited(record, isDeleted),
-    ...withoutLostFiles(record, ({ name }) => isDeleted(name)),
+    vanished: unlessDeleted(record.vanished, isDeleted),
   };
 }
 
@@ -344,5 +352,5 @@ export function withoutSnapshots(record: BackupRecord, removed: readonly string[
 }
 
 /** Tells whether some data is only in earlier snapshots, and the person has not decided about it. */
-export const hasOpenQuestions = ({ awaited, losses, aside, chosen }: BackupRecord): boolean =>
-  awaited.length + losses.length + aside.length > 0 || chosen !== undefined;
+export const hasOpenQuestions = ({ awaited, losses, vanished, aside, chosen }: BackupRecord): boolean =>
+  awaited.length + losses.length + vanished.length + aside.length > 0 || chosen !== undefined;

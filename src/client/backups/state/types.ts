@@ -90,7 +90,7 @@ export type DataAlertDetails =
   | { readonly kind: 'other-account' }
   /** Most of the database's content has vanished since this snapshot, or most of the files' content. */
   | { readonly kind: 'vanished-data'; readonly snapshotId: string; readonly timeMs?: number | undefined }
-  /** These files are missing or empty, and the app has not said that it deleted them. */
+  /** These files are missing or have lost their end, and the app has not announced it. Urgent if ten went at once. */
   | { readonly kind: 'vanished-files'; readonly names: readonly string[] }
   /** A restore has not delivered these files. With `hasEnded`, they are damaged, or other files block them. */
   | { readonly kind: 'unrestored-files'; readonly names: readonly string[]; readonly hasEnded: boolean }

@@ -26,6 +26,8 @@ export interface DiskSpace {
   readonly totalBytes: number;
 }
 
+export type ReadDatabase = (path: string, offset: number, buffer: Uint8Array) => Uint8Array;
+
 export interface FileSystem {
   /** Describes a file or a folder. It follows links. */
   stat(path: string): FileInfo;
@@ -66,7 +68,9 @@ export interface FileSystem {
    * synchronously provide it.
    * @returns fewer bytes only at the end of the file
    */
-  readDatabase?(path: string, offset: number, buffer: Uint8Array): Uint8Array;
+  readonly readDatabase?: ReadDatabase;
+  /** Closes what `readDatabase` and `copy` keep open. That releases SQLite's locks on the file. */
+  releaseDatabase?(path: string): void;
   /** Runs a statement on another thread, with the platform's own SQLite. So nothing else may have the database open. */
   queryCopy?(path: string, sql: string): Promise<readonly object[]>;
   /**

@@ -14,6 +14,8 @@ export const isObjectId = (text: string): boolean => ID.test(text);
 export const keyIdOf = (id: string): string => id.slice(0, 16);
 export const sequenceOf = (id: string): number => Number.parseInt(id.slice(17, 25), 16);
 
+export const firstRandomByteOf = (id: string): number => Number.parseInt(id.slice(26, 28), 16);
+
 /** Returns a digest that identifies a set of ids. */
 export const digestOfIds = (ids: readonly string[]): string => toHex(sha256(utf8([...ids].sort().join(''))));
 
@@ -40,8 +42,11 @@ export class Epoch {
     return new Secret(this.#derive(`object ${name}`, 32));
   }
 
-  newId(sequence: number): string {
-    return this.#signed(`${this.keyId}-${toHex(u32.write(sequence))}-${toHex(systemRandom(12))}`);
+  /** @param firstByte replaces the first byte of the random part */
+  newId(sequence: number, firstByte?: number): string {
+    const random = systemRandom(12);
+    if (firstByte !== undefined) random[0] = firstByte;
+    return this.#signed(`${this.keyId}-${toHex(u32.write(sequence))}-${toHex(random)}`);
   }
 
   /**

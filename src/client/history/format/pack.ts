@@ -80,6 +80,23 @@ export class PackBuilder {
 }
 
 /**
+ * Reads the trailer of a pack of this size, which says where its chunks end and its index begins.
+ * @param readFrom gives the pack from an offset to its end
+ * @returns undefined if the trailer is damaged
+ */
+export async function readEndOfChunks(
+  bytes: number,
+  cipher: ObjectCipher,
+  readFrom: (offset: number) => Promise<Uint8Array>,
+): Promise<number | undefined> {
+  const trailerAt = bytes - TRAILER_BYTES;
+  if (trailerAt < 0 || bytes > PACK_BYTES) return undefined;
+  const trailer = await cipher.open(trailerAt, await readFrom(trailerAt));
+  const indexAt = trailer?.length === 4 ? viewOf(trailer).getUint32(0) : trailerAt;
+  return indexAt < trailerAt ? indexAt : undefined;
+}
+
+/**
  * Reads and decrypts a pack's index.
  * @param readFrom gives the pack from an offset to its end
  * @returns undefined if the index is damaged
@@ -90,10 +107,8 @@ export async function readPackIndex(
   readFrom: (offset: number) => Promise<Uint8Array>,
 ): Promise<ChunkTable | undefined> {
   const trailerAt = bytes - TRAILER_BYTES;
-  if (trailerAt < 0 || bytes > PACK_BYTES) return undefined;
-  const trailer = await cipher.open(trailerAt, await readFrom(trailerAt));
-  const indexAt = trailer?.length === 4 ? viewOf(trailer).getUint32(0) : trailerAt;
-  if (indexAt >= trailerAt) return undefined;
+  const indexAt = await readEndOfChunks(bytes, cipher, readFrom);
+  if (indexAt === undefined) return undefined;
   const index = await cipher.open(indexAt, (await readFrom(indexAt)).subarray(0, trailerAt - indexAt));
   if (index === undefined || index.length < COUNT_BYTES) return undefined;
   const end = COUNT_BYTES + viewOf(index).getUint32(0) * ROW_BYTES;

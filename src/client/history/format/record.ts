@@ -60,7 +60,7 @@ export interface Lineage {
    * Ancestors that are protected from pruning, and left out of `continues`, until the app confirms a loss.
    */
   readonly held?: readonly string[];
-  /** The snapshots in `held` that `Backups` protects only because whole files are gone. */
+  /** Ancestors that release 0.9 has protected because files had vanished since. The next backup carries those files. */
   readonly heldForFiles?: readonly string[];
   /** The `held` snapshots that stay listed as a device's backup, as after a cancelled restore, with no alert. */
   readonly onOffer?: readonly string[];
@@ -83,6 +83,10 @@ export interface Lineage {
   readonly otherDatabases?: readonly SizedItem[];
   /** The app's key of these databases, if they are encrypted. */
   readonly databaseKey?: string;
+  /** How many vanished files the snapshot carries. */
+  readonly vanishedFiles?: number;
+  /** The first day, counted as in `dayCount`, whose slot of packs has not been swept. */
+  readonly sweptDays?: number;
   /** Set if the data has had no row and no file since its first backup. */
   readonly isEmpty?: boolean;
   /** Set if that database has damaged pages. */
@@ -132,6 +136,8 @@ const lineageSchema: v.Schema<Lineage> = v.object({
   database: v.exactOptional(sizedItem),
   otherDatabases: v.exactOptional(v.array(sizedItem)),
   databaseKey: v.exactOptional(v.string()),
+  vanishedFiles: v.exactOptional(v.int(0)),
+  sweptDays: v.exactOptional(v.int(0)),
   isEmpty: v.exactOptional(v.boolean()),
   isCorrupt: v.exactOptional(v.boolean()),
   damage: v.exactOptional(v.int(0)),
@@ -185,9 +191,12 @@ export function decodeRecord(encoded: Uint8Array): SnapshotRecord {
   const end = record.accepted.indexOf(NO_ID);
   if (end < 0) return record;
   const text = fromUtf8(concatBytes(...record.accepted.slice(end + 1).map(idToBytes)));
+  const lineage = decodeText(lineageSchema, text, 'the lineage of a snapshot');
+  // Release 0.9 lists these in both members.
+  const held = lineage.held?.filter((id) => !lineage.heldForFiles?.includes(id));
   return {
     ...record,
     accepted: record.accepted.slice(0, end),
-    lineage: decodeText(lineageSchema, text, 'the lineage of a snapshot'),
+    lineage: { ...lineage, ...(held && { held }) },
   };
 }

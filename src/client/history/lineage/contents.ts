@@ -2,7 +2,7 @@
 import { toHex } from '#protocol/base';
 import { chunksOf, type Manifest, type StoredItem } from '../format/manifest.ts';
 
-const contentOf = (manifest: Manifest, item: StoredItem): string =>
+export const contentOf = (manifest: Manifest, item: StoredItem): string =>
   Array.from(chunksOf(manifest, item), ({ hash }) => toHex(hash)).join('');
 
 /** Returns the former names of the items whose content has moved to another name. */

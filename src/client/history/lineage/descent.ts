@@ -3,16 +3,8 @@ import type { Catalogue } from '../catalogue.ts';
 import type { Manifest } from '../format/manifest.ts';
 import type { Lineage } from '../format/record.ts';
 import type { GoneItem, SkippedItem } from '../types.ts';
-
-/** A snapshot whose manifest a backup has read. */
-export interface Base {
-  readonly id: string;
-  readonly manifest: Manifest;
-  /** False if a part of the manifest is damaged. */
-  readonly isIntact: boolean;
-  /** False if a thief may have made the snapshot. */
-  readonly isBelieved: boolean;
-}
+import type { Base } from './base.ts';
+import type { FoundVanished, VanishedSources } from './vanished.ts';
 
 /**
  * Reads a snapshot's manifest. Returns undefined unless the snapshot is trusted, and its manifest opens at
@@ -24,6 +16,9 @@ export type ReadBase = (id: string) => Promise<Base | undefined>;
 export interface Contents {
   readonly manifest: Manifest;
   readonly skipped: readonly SkippedItem[];
+  readonly vanished: FoundVanished;
+  /** As in `Lineage`. */
+  readonly sweptDays: number | undefined;
 }
 
 export interface Judgement {
@@ -51,5 +46,9 @@ export interface Descent {
   readonly pending: readonly string[];
   /** The manifests in which to look for the last copy of an unreadable item, in order. */
   readonly lastCopies: readonly Manifest[];
+  /** Set for a backup of `Backups`. */
+  readonly vanished: VanishedSources | undefined;
+  /** The days whose slots are due for the sweep. */
+  readonly sweepDays: { readonly firstDay: number; readonly today: number };
   judge(catalogue: Catalogue, contents: Contents): Promise<Judgement>;
 }

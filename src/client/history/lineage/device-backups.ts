@@ -30,7 +30,7 @@ function hasSuccessorOfFirstRelease({ entries, keys }: Snapshots, entry: Entry):
   });
 }
 
-/** Sorts the protected snapshots into those that a restore offers, and those that only keep vanished files. */
+/** Sorts the protected snapshots into those that a restore offers, and the others. */
 function sortProtected(snapshots: Snapshots): Record<'offered' | 'hidden', ReadonlySet<string>> {
   const heads = snapshots.ancestry.heads.filter((id) => snapshots.keys.isCurrent(id));
   const held = heldBy(snapshots, heads);
@@ -38,9 +38,7 @@ function sortProtected(snapshots: Snapshots): Record<'offered' | 'hidden', Reado
     snapshots,
     heads.filter((id) => !held.includes(id)),
   );
-  const offered = lineages.flatMap(({ held = [], heldForFiles = [] }) =>
-    held.filter((id) => !heldForFiles.includes(id)),
-  );
+  const offered = lineages.flatMap(({ held = [] }) => held);
   return { offered: new Set(offered), hidden: new Set(held) };
 }
 

@@ -3,7 +3,6 @@
 import { baseNameOf } from '../format/manifest.ts';
 import type { SizedItem } from '../format/record.ts';
 import type { GoneItem } from '../types.ts';
-import type { Loss } from '../writer/policy.ts';
 
 interface Sizes {
   readonly items: ReadonlyMap<string, SizedItem>;
@@ -41,9 +40,13 @@ function* pairsOfDatabases(parent: Measured, next: Measured): Generator<readonly
   }
 }
 
-interface MeasuredLoss extends Loss {
+interface MeasuredLoss {
   readonly gone: readonly GoneItem[];
   readonly isLarge: boolean;
+  /** The items that are absent or empty now, with the sizes that they had. */
+  readonly files: readonly SizedItem[];
+  /** True if a database is gone, or much is gone from inside items that still exist. */
+  readonly needsRollback: boolean;
 }
 
 /** Compares two snapshots, ignoring items that the app deleted. A database's size is that of its pages in use. */
@@ -66,6 +69,9 @@ export function measureLoss(
     isDatabaseHalved ||= 2 * database.bytes < earlier.bytes;
   }
   const gone = goneFrom({ items: before }, { items: after });
+  isDatabaseHalved ||= gone.some(
+    ({ name, isAbsent }) => isAbsent && parent.otherDatabases?.some((other) => other.name === name),
+  );
   const isLeft = ({ name }: GoneItem): boolean => Boolean(after.get(name)?.bytes);
   return {
     gone,

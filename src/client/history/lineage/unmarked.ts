@@ -8,7 +8,8 @@ import type { Catalogue } from '../catalogue.ts';
 import { type Entry, markOf } from '../entry.ts';
 import type { Setup } from '../session.ts';
 import type { BackupPolicy } from '../writer/policy.ts';
-import type { Base, ReadBase } from './descent.ts';
+import type { Base } from './base.ts';
+import type { ReadBase } from './descent.ts';
 
 /** Records that the device reads from this snapshot, if the snapshot has no marks that would show this later. */
 export async function noteReading({ activity }: Setup, entry: Entry): Promise<void> {

@@ -5,8 +5,9 @@ import { union } from '../device-state.ts';
 import { type Entry, isSameDevice, lineageOf, lineagesOf } from '../entry.ts';
 import { clampTime, type DataChange, dayOf, type Lineage } from '../format/record.ts';
 import type { BackupPolicy } from '../writer/policy.ts';
+import type { Base } from './base.ts';
 import { hasSameItems } from './contents.ts';
-import type { Base, Contents } from './descent.ts';
+import type { Contents } from './descent.ts';
 import { ancestorsOf, type IsKnown, lineageByMarks } from './marks.ts';
 import { asReplaced, replacedBefore } from './replaced.ts';
 
@@ -19,7 +20,6 @@ interface Draft extends Contents {
   readonly parent: Base | undefined;
   /** The snapshots to protect because this backup found data missing. */
   readonly holds: readonly string[];
-  readonly needsRollback: boolean;
   readonly damage: number;
   readonly nowMs: number;
 }
@@ -32,23 +32,16 @@ function lastChangeOf({ change, database, mainName }: BackupPolicy, draft: Draft
   return change && isSame() ? change : { timeMs: clampTime(nowMs), mark: marks[marks.length - 1] as string };
 }
 
-/** Records why each snapshot is protected. Those that are protected for a rollback are in neither list. */
-function reasonsFor(
+/** Lists the protected snapshots that are a device's backup without an alert, as after a cancelled restore. */
+function offeredAmong(
   held: readonly string[],
   inherited: readonly Lineage[],
   policy: BackupPolicy,
-  { holds, needsRollback }: Draft,
-): Pick<Lineage, 'onOffer' | 'heldForFiles'> {
+  { holds }: Draft,
+): string[] {
   const cancelled = [...policy.onOffer, ...inherited.flatMap(({ onOffer = [] }) => onOffer)];
-  const forFiles = [...holds, ...policy.held, ...inherited.flatMap(({ heldForFiles = [] }) => heldForFiles)];
-  // A snapshot that was protected only for its files may have been restored since, and the database may have
-  // been lost after that.
-  const forRollback = [...policy.heldForRollback, ...(needsRollback ? holds : [])];
-  const others = held.filter((id) => !forRollback.includes(id));
-  return {
-    onOffer: others.filter((id) => cancelled.includes(id)),
-    heldForFiles: others.filter((id) => forFiles.includes(id) && !cancelled.includes(id)),
-  };
+  // Such a snapshot may have been restored since, and the database may have been lost after that.
+  return held.filter((id) => cancelled.includes(id) && !policy.held.includes(id) && !holds.includes(id));
 }
 
 /**
@@ -84,12 +77,12 @@ function isEmptySinceSetup(
   return parent === undefined || lineagesOf(catalogue, [parent.id])[0]?.isEmpty === true;
 }
 
-function dayCountOf({ entries }: Catalogue, { parent, nowMs }: Draft): number {
+export function dayCountOf({ entries }: Catalogue, parent: Base | undefined, nowMs: number): number {
   const before = entries.find(({ id }) => id === parent?.id)?.record?.content;
   if (before === undefined) return 0;
   const count = (before.lineage?.dayCount ?? 0) + Number(dayOf(before.timeMs) !== dayOf(clampTime(nowMs)));
   // A thief may have chosen the parent's number.
-  return Math.min(count, Number.MAX_SAFE_INTEGER);
+  return Math.min(count, Number.MAX_SAFE_INTEGER - 1);
 }
 
 export function lineageWithPolicy(catalogue: Catalogue, policy: BackupPolicy, draft: Draft): Lineage {
@@ -115,16 +108,18 @@ export function lineageWithPolicy(catalogue: Catalogue, policy: BackupPolicy, dr
   const skippedFiles = policy.countSkipped?.(draft.skipped);
   const lineage = {
     ...byMarks,
-    ...reasonsFor(held, lineagesOf(catalogue, sources), policy, draft),
+    onOffer: offeredAmong(held, lineagesOf(catalogue, sources), policy, draft),
     change: lastChangeOf(policy, draft),
     includes: marks.filter((mark) => changes.has(mark)),
     // JSON cannot hold `Infinity`.
     keepDays: Math.min(policy.keepDays, Number.MAX_SAFE_INTEGER),
-    dayCount: dayCountOf(catalogue, draft),
+    dayCount: dayCountOf(catalogue, parent, nowMs),
+    sweptDays: draft.sweptDays ?? 0,
     ...(database && { database }),
     ...(otherDatabases.length > 0 && { otherDatabases }),
     ...(databaseKey && { databaseKey }),
     ...(isEmptySinceSetup(catalogue, policy, draft) && { isEmpty: true }),
+    ...(draft.vanished.carried.length > 0 && { vanishedFiles: draft.vanished.carried.length }),
     ...(damage > 0 && { isCorrupt: true, damage }),
     ...(skippedFiles && { skippedFiles }),
     ...(installation !== device && { installation }),

@@ -50,8 +50,8 @@ export async function chooseRemoval(
   const held = heldBy(catalogue, ancestry.heads);
   // Damage may spread, so each snapshot of a corrupt database stays for as long as the last clean one is protected.
   const corrupt = entries.filter((entry) => {
-    const { isCorrupt, held: own = [], heldForFiles = [], onOffer = [] } = lineageOf(entry) ?? {};
-    return isCorrupt && own.some((id) => held.includes(id) && ![...heldForFiles, ...onOffer].includes(id));
+    const { isCorrupt, held: own = [], onOffer = [] } = lineageOf(entry) ?? {};
+    return isCorrupt && own.some((id) => held.includes(id) && !onOffer.includes(id));
   });
   const spared = new Set([
     ...daily,

@@ -13,6 +13,7 @@ import { checkKeyForBackup, checkKeyIfTurnedOff } from '../key-check.ts';
 import type { Published } from '../lineage/descent.ts';
 import { parseMarks } from '../lineage/marks.ts';
 import { LineageRules } from '../lineage/rules.ts';
+import { isVanishedItem } from '../lineage/vanished.ts';
 import { checkPrimitives } from '../primitives.ts';
 import type { Session, Setup } from '../session.ts';
 import type { BackedUp, BackupOptions, Item } from '../types.ts';
@@ -99,7 +100,7 @@ async function run(
       lastTry = uploaded.manifest;
       const checkDue = await isCheckDue(session, atStart, uploaded.manifest);
       const published = await session.withRetries(() =>
-        publish(session, { ...uploaded, atStart, descent, repack }),
+        publish(session, { ...uploaded, atStart, descent, repack, sweptDays: reusable.sweep?.nextDay }),
       );
       if (published === undefined) continue;
       await checkpoints.discard();
@@ -110,7 +111,7 @@ async function run(
       );
       // Clear the unreported losses last: if an earlier step throws, the app never sees this result.
       await session.setup.activity.update(() => ({ unreported: [] }));
-      policy?.onPublished(published, uploaded.manifest);
+      policy?.onPublished(published, uploaded);
       const { uploadedBytes } = session.progress;
       return {
         ...describe(published, uploaded),
@@ -153,7 +154,8 @@ function droppedBytes(
   items: ReadonlyMap<string, Item>,
 ): number {
   let total = 0;
-  for (const { name, bytes } of base?.items.values() ?? []) if (!items.has(name)) total += bytes;
+  for (const { name, bytes } of base?.items.values() ?? [])
+    if (!items.has(name) && !isVanishedItem(name)) total += bytes;
   for (const pack of sparse) total += inventory.packs.get(pack) ?? 0;
   return total;
 }

@@ -1,7 +1,14 @@
 /** Finds the items that do not fit into one snapshot, before anything is uploaded. Pure. */
 import { ROW_BYTES } from '../format/chunk-table.ts';
 import { ID_LENGTH } from '../format/epoch.ts';
-import { chunkBytesOf, ITEM_FIXED_BYTES, LIMITS, type Manifest, withinLimit } from '../format/manifest.ts';
+import {
+  chunkBytesOf,
+  ITEM_FIXED_BYTES,
+  LIMITS,
+  type Manifest,
+  rowsOf as storedRowsOf,
+  withinLimit,
+} from '../format/manifest.ts';
 import { PARTS_BYTES_MAX } from '../format/parts.ts';
 import type { Item } from '../types.ts';
 import { inOrderOf } from './items.ts';
@@ -47,13 +54,15 @@ export interface Beyond {
  * new item, or by one that has grown.
  * @param last the manifest with the previous copies
  * @param databases the items that must fit
- * @throws `too-large` if they do not
+ * @param isCarried tells whether an item of `last` has vanished, so that the snapshot needs room for it too
+ * @throws `too-large` if the databases do not fit
  */
 export function beyondLimits(
   items: ReadonlyMap<string, Item>,
   sizes: ReadonlyMap<string, number>,
   last: Manifest | undefined,
   databases: readonly string[],
+  isCarried: (name: string) => boolean = () => false,
 ): Beyond[] {
   const rowsOf = ({ name, inPlace = false }: Item, size = sizes.get(name)): number =>
     Math.ceil((size ?? last?.items.get(name)?.bytes ?? 0) / chunkBytesOf(inPlace));
@@ -63,6 +72,8 @@ export function beyondLimits(
     requiredRows = withinLimit('chunks', requiredRows + rowsOf(item));
     room.take(rowsOf(item), item.name);
   }
+  for (const stored of last?.items.values() ?? [])
+    if (isCarried(stored.name)) room.take(storedRowsOf(stored), stored.name);
   const others = [...inOrderOf(last, items)].filter(({ name }) => !databases.includes(name));
   const keptRows = new Map<Item, number>();
   for (const item of others) {

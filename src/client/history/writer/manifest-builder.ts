@@ -99,6 +99,16 @@ export class ManifestBuilder {
     }
   }
 
+  /**
+   * Adds an item of an earlier snapshot, under this name.
+   * @returns false if it is damaged
+   */
+  addCopy(name: string, base: Manifest, stored: StoredItem): Promise<boolean> {
+    // Do not compress: the app may have forbidden compression for this item.
+    const item = { name, data: new Uint8Array(), inPlace: stored.inPlace, compress: false };
+    return this.#carryOver([{ item, base, stored: { ...stored, name } }]);
+  }
+
   #unchangedCopies(item: Item, fingerprint: Fingerprint): Copy[] {
     const copies = this.#copiesOfVersion(item);
     if (typeof fingerprint === 'string')

@@ -2,29 +2,20 @@
  * Defines `BackupPolicy`: information about the app's data that `Backups` passes to a backup. Callers of the
  * low-level history do not pass it.
  */
-import type { Manifest } from '../format/manifest.ts';
 import type { DataChange, SizedItem } from '../format/record.ts';
-import type { Published } from '../lineage/descent.ts';
+import type { Contents, Published } from '../lineage/descent.ts';
+import type { VanishedFile } from '../lineage/vanished.ts';
 import type { SkippedItem } from '../types.ts';
 
-export interface Loss {
-  /** The items that are absent or empty now, with the sizes that they had. */
-  readonly files: readonly SizedItem[];
-  /**
-   * True if much is gone from inside items that still exist. Only a restore of the whole snapshot undoes
-   * that.
-   */
-  readonly needsRollback: boolean;
-  /** True if the rollback is needed because the database has become corrupt. */
-  readonly isCorruption?: boolean;
-}
-
-export interface ReportedLoss extends Loss {
+/** A loss inside databases or files that still exist. Only a restore of the whole snapshot before it undoes that. */
+export interface ReportedLoss {
   /** The last snapshot from before the loss. */
   readonly snapshot: string;
   readonly timeMs: number | undefined;
   /** The snapshots that are protected from pruning because of the loss. */
   readonly held: readonly string[];
+  /** True if a database has become corrupt. */
+  readonly isCorruption?: boolean | undefined;
 }
 
 /** A `VACUUM` of the SDK, which shrinks the database without any loss. */
@@ -43,8 +34,10 @@ export interface BackupPolicy {
    * the alert may have been interrupted before it wrote its record.
    */
   readonly held: readonly string[];
-  /** The snapshots in `held` whose alert is about the database. */
-  readonly heldForRollback: readonly string[];
+  /** The files that the device knows to have vanished. Those that the parent lacks come from their own snapshots. */
+  readonly vanished: readonly VanishedFile[];
+  /** About how many bytes the sweep may upload again. */
+  readonly sweepBytes: number;
   /** The snapshots that stay listed as a device's backup, because they were only partly restored. */
   readonly onOffer: readonly string[];
   /** The name of the item that has the marks (lineage markers). */
@@ -68,15 +61,19 @@ export interface BackupPolicy {
   readonly restoredFrom: string | undefined;
   /** Tells whether the app has deleted this item on purpose. */
   isDeleted(name: string): boolean;
+  /** Tells whether the app shortens this file on purpose. */
+  isRewritten(name: string): boolean;
   /** Counts the files and folders that make the snapshot partial. */
   countSkipped?(skipped: readonly SkippedItem[]): number;
   /** Measures the database in a snapshot whose record lacks its size. */
   databaseIn(snapshot: string): Promise<SizedItem | undefined>;
   /** Called before the snapshot is published, so that no interruption hides the loss. */
   onLoss(loss: ReportedLoss): Promise<void>;
+  /** Likewise, with the vanished files that the new snapshot carries or cannot carry. */
+  onVanished(files: readonly VanishedFile[]): Promise<void>;
   /** Called if the storage's listing lacks a pack of the previous snapshot. */
   onMissingPacks(): void;
   /** Lets the app run during long work. */
   yieldToEventLoop(): Promise<void>;
-  onPublished(published: Published, manifest: Manifest): void;
+  onPublished(published: Published, contents: Pick<Contents, 'manifest' | 'vanished'>): void;
 }

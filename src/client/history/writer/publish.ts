@@ -11,7 +11,7 @@ import { sizeOf } from '../format/manifest.ts';
 import { encodeRoot } from '../format/parts.ts';
 import { ACCEPTED_MAX, encodeRecord } from '../format/record.ts';
 import { Inventory } from '../inventory.ts';
-import { refuseReplacedKey } from '../key-check.ts';
+import { checkKeyIfTurnedOff, refuseReplacedKey } from '../key-check.ts';
 import type { Descent, Published } from '../lineage/descent.ts';
 import { withEarlierDays } from '../lineage/links.ts';
 import { describeSharing } from '../prune/shared-packs.ts';
@@ -22,6 +22,7 @@ interface Draft extends Uploaded {
   readonly atStart: Catalogue;
   readonly descent: Descent;
   readonly repack: boolean;
+  readonly sweptDays: number | undefined;
 }
 
 /**
@@ -35,6 +36,8 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   // would look old, and be pruned first.
   const catalogue = await readCurrentCatalogue(session, atStart.inventory);
   const { keys } = catalogue;
+  // Another device may have deleted all backups during the upload.
+  await checkKeyIfTurnedOff(session, catalogue);
   const judged = await draft.descent.judge(catalogue, draft);
   const { lineage, gone } = judged;
   // When repacking, choose a sequence number above the manifests of interrupted backups too. Their packs are

@@ -6,13 +6,15 @@ import type { Entry } from '../entry.ts';
 import { type Chunk, ChunkIndex, ChunkTable, type Place } from '../format/chunk-table.ts';
 import type { Epoch } from '../format/epoch.ts';
 import type { Manifest } from '../format/manifest.ts';
-import type { Base, Descent } from '../lineage/descent.ts';
+import type { Base } from '../lineage/base.ts';
+import type { Descent } from '../lineage/descent.ts';
 import type { LineageRules } from '../lineage/rules.ts';
 import { chunksInPack, loosePacks } from '../loose-packs.ts';
 import { type FullManifest, ManifestReader } from '../manifest-reader.ts';
 import { type Session, unlessDamaged } from '../session.ts';
 import { sparsePacks } from './compaction.ts';
 import type { BackupPolicy } from './policy.ts';
+import { planSweep, type Sweep } from './sweep.ts';
 
 /**
  * If checkpoints cover at least this fraction of a pack, the rest is assumed to be padding, and the pack's
@@ -35,8 +37,10 @@ export interface Reusable {
    * True if the manifests that were read have chunks that cannot be reused, and that `find` therefore omits.
    */
   readonly hasUnusable: boolean;
-  /** The mostly unused packs whose chunks this backup copies to new packs. */
+  /** The packs whose chunks this backup copies to new packs: mostly unused ones, and those of the sweep. */
   readonly sparse: ReadonlySet<string>;
+  /** Set for a backup of `Backups`. */
+  readonly sweep: Sweep | undefined;
   /** The recent packs that none of the read manifests names. */
   readonly unfinishedPacks: readonly string[];
   find(hash: Uint8Array): Chunk | undefined;
@@ -84,7 +88,7 @@ export async function findReusable(
   );
 
   const base = bases[0]?.manifest;
-  const sparse = await choosePacksToCompact(session, catalogue, base);
+  const { sparse, sweep } = await choosePacksToCompact(session, catalogue, bases, descent, policy);
   const isReusable = (chunk: Place): boolean =>
     inventory.isUsable(chunk) &&
     !sparse.has(chunk.pack) &&
@@ -115,6 +119,7 @@ export async function findReusable(
     earlier: keys.epochs.slice(1).filter((epoch) => epochs.has(epoch)),
     hasUnusable,
     sparse,
+    sweep,
     unfinishedPacks,
     find: (hash) => indexes.reduce<Chunk | undefined>((found, index) => found ?? index.find(hash), undefined),
   };
@@ -177,14 +182,34 @@ async function readBases(
  * used up that try's time or storage quota.
  */
 async function choosePacksToCompact(
-  { setup }: Session,
-  { inventory }: Catalogue,
-  base: FullManifest | undefined,
-): Promise<ReadonlySet<string>> {
-  if (base === undefined || (await setup.activity.read()).isCompacting) return new Set();
-  const sparse = new Set(tablesOf(base).flatMap((table) => [...sparsePacks(table, inventory.packs)]));
-  await setup.activity.update(() => ({ isCompacting: sparse.size > 0 }));
-  return sparse;
+  session: Session,
+  catalogue: Catalogue,
+  bases: readonly BaseWithParts[],
+  { sweepDays, vanished }: Descent,
+  policy: BackupPolicy | undefined,
+): Promise<Pick<Reusable, 'sparse' | 'sweep'>> {
+  const { activity } = session.setup;
+  const mayCompact = bases.length > 0 && !(await activity.read()).isCompacting;
+  const tablesIn = (chosen: readonly BaseWithParts[]): ChunkTable[] =>
+    chosen.flatMap(({ manifest }) => tablesOf(manifest));
+  const parentId = vanished?.parent?.id;
+  const sweep =
+    policy &&
+    (await planSweep(session, catalogue, {
+      ...sweepDays,
+      budgetBytes: mayCompact ? policy.sweepBytes : 0,
+      own: tablesIn(bases.filter(({ id }) => id === parentId)),
+      others: tablesIn(
+        bases.filter(({ id }) => id !== parentId && catalogue.backups.some((backup) => backup.id === id)),
+      ),
+    }));
+  if (!mayCompact) return { sparse: new Set(), sweep };
+  const mostlyUnused = tablesIn(bases.slice(0, 1)).flatMap((table) => [
+    ...sparsePacks(table, catalogue.inventory.packs),
+  ]);
+  const sparse = new Set([...mostlyUnused, ...(sweep?.packs ?? [])]);
+  await activity.update(() => ({ isCompacting: sparse.size > 0 }));
+  return { sparse, sweep };
 }
 
 async function readIndexes(

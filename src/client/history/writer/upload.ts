@@ -1,10 +1,13 @@
 /** Stores all chunks of a snapshot: those of its items, and those of its manifest's parts. */
-import { type Catalogue, nextSequence } from '../catalogue.ts';
+import type { Catalogue } from '../catalogue.ts';
 import { type Chunk, ChunkTable } from '../format/chunk-table.ts';
+import type { Keyring } from '../format/epoch.ts';
 import { LARGE_CHUNK_BYTES, type Manifest, type StoredItem } from '../format/manifest.ts';
 import { partsOf } from '../format/parts.ts';
+import type { FoundVanished } from '../lineage/vanished.ts';
 import type { Session } from '../session.ts';
 import type { Item, SkippedItem } from '../types.ts';
+import { carryVanished } from './carry-vanished.ts';
 import type { Checkpoints } from './checkpoints.ts';
 import { compressIfSmaller } from './compress.ts';
 import { inOrderOf, isPending, sizesOf } from './items.ts';
@@ -13,6 +16,7 @@ import { ManifestBuilder } from './manifest-builder.ts';
 import { Packer } from './packer.ts';
 import type { BackupPolicy } from './policy.ts';
 import type { Reusable } from './reuse.ts';
+import { newPackId } from './sweep.ts';
 import { Uploader } from './uploader.ts';
 
 export interface Uploaded {
@@ -20,12 +24,14 @@ export interface Uploaded {
   /** Lists the manifest's parts. */
   readonly root: Manifest;
   readonly skipped: readonly SkippedItem[];
+  readonly vanished: FoundVanished;
 }
 
 export class Upload {
   /** The packs of unfinished backups that this one does not need. It is known once all items were read. */
   unneeded: readonly string[] = [];
   readonly #session: Session;
+  readonly #keys: Keyring;
   readonly #reusable: Reusable;
   readonly #uploader: Uploader;
   readonly #packer: Packer;
@@ -33,10 +39,15 @@ export class Upload {
 
   constructor(session: Session, catalogue: Catalogue, reusable: Reusable) {
     this.#session = session;
+    this.#keys = catalogue.keys;
     this.#reusable = reusable;
     // If the storage refuses uploads, keep reading items as long as packs of unfinished backups look unused:
     // those packs may be what fills the quota.
-    this.#uploader = new Uploader(session, nextSequence(catalogue), () => this.#unusedSoFar().length > 0);
+    this.#uploader = new Uploader(
+      session,
+      (bytes) => newPackId(catalogue, reusable.sweep, bytes),
+      () => this.#unusedSoFar().length > 0,
+    );
     this.#packer = new Packer(this.#uploader);
     this.#builder = new ManifestBuilder(session, catalogue.keys, reusable, this.#packer);
   }
@@ -67,13 +78,20 @@ export class Upload {
         // Cap the count, so that a second try counts no item twice.
         session.advance('done', session.progress.done < items.size ? 1 : 0);
       }
+      const vanished = await this.#carryVanished(policy);
       const manifest = { ...(await this.#builder.manifest()), emptyFolders: policy?.emptyFolders };
       this.unneeded = this.#unusedSoFar();
       await this.#packer.flush(manifest.chunks);
-      return { manifest, root: await this.#storeParts(manifest), skipped: this.#builder.skipped };
+      return { manifest, root: await this.#storeParts(manifest), skipped: this.#builder.skipped, vanished };
     } finally {
       await this.#uploader.settle();
     }
+  }
+
+  async #carryVanished(policy: BackupPolicy | undefined): Promise<FoundVanished> {
+    const sources = this.#reusable.descent.vanished;
+    if (policy === undefined || sources === undefined) return { carried: [], uncarried: [] };
+    return carryVanished(this.#session, this.#keys, this.#builder, sources, policy);
   }
 
   /**
@@ -83,10 +101,11 @@ export class Upload {
   #withinLimits(
     items: ReadonlyMap<string, Item>,
     sizes: Map<string, number>,
-    { mainName, otherDatabases }: BackupPolicy,
+    policy: BackupPolicy,
   ): ReadonlyMap<string, Item> {
-    const databases = [mainName, ...otherDatabases.map(({ name }) => name)];
-    const beyond = beyondLimits(items, sizes, this.#reusable.descent.lastCopies[0], databases);
+    const databases = [policy.mainName, ...policy.otherDatabases.map(({ name }) => name)];
+    const isCarried = (name: string): boolean => !items.has(name) && !policy.isDeleted(name);
+    const beyond = beyondLimits(items, sizes, this.#reusable.descent.lastCopies[0], databases, isCarried);
     if (beyond.length === 0) return items;
     const fitting = new Map(items);
     const data = (): Promise<never> => Promise.reject(new Error(BEYOND_LIMITS));

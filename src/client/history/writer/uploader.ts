@@ -22,21 +22,23 @@ export class Uploader {
   /** Maps a pack's original id, which its chunks still name, to the new id under which a retry stored it. */
   readonly renamed = new Map<string, string>();
   readonly #session: Session;
-  readonly #sequence: number;
+  readonly #newId: (earlierBytes: number) => string;
   readonly #isWorthReadingOn: () => boolean;
   readonly #running: { readonly bytes: number; readonly ended: Promise<void> }[] = [];
   readonly #spareBuffers: Uint8Array[] = [];
+  #startedBytes = 0;
   #storedBytes = 0;
   #bytesPerMs = 0;
   #refusal: unknown;
 
   /**
+   * @param newId makes the id of a pack that follows so many bytes in this backup
    * @param isWorthReadingOn tells whether the backup should keep reading items although the storage refuses every
    *   pack. While it returns true, only `finish` throws the refusal.
    */
-  constructor(session: Session, sequence: number, isWorthReadingOn: () => boolean) {
+  constructor(session: Session, newId: (earlierBytes: number) => string, isWorthReadingOn: () => boolean) {
     this.#session = session;
-    this.#sequence = sequence;
+    this.#newId = newId;
     this.#isWorthReadingOn = isWorthReadingOn;
   }
 
@@ -51,13 +53,14 @@ export class Uploader {
 
   newPack(): PackBuilder {
     const epoch = this.#session.setup.keys.current;
-    const id = epoch.newId(this.#sequence);
+    const id = this.#newId(this.#startedBytes);
     const buffer = this.#spareBuffers.pop() ?? new Uint8Array(PACK_BYTES);
     return new PackBuilder(id, this.#session.cipher(epoch, 'packs', id), buffer);
   }
 
   async start(pack: PackBuilder, isCached: boolean): Promise<void> {
     const sealed = await pack.finish();
+    this.#startedBytes += sealed.length;
     while (!this.#hasRoomFor(sealed.length)) await this.#running.shift()?.ended;
     if (this.isRefused) {
       if (!this.#isWorthReadingOn()) throw this.#refusal;

@@ -1,5 +1,5 @@
 /** Makes an expo-sqlite database available to `Backups`. */
-import type { AppDatabase } from '../../backups/options.ts';
+import { type AppDatabase, SECURE_DELETE } from '../../backups/options.ts';
 
 /** The parts of expo-sqlite's `SQLiteDatabase` that the SDK uses. */
 export interface ExpoConnection {
@@ -27,8 +27,8 @@ export interface ExpoDatabaseOptions<Connection extends ExpoConnection> {
   /** Closes the app's connection, if it has one. The app's queries must then wait until `open`. */
   close(): unknown;
   /**
-   * Opens the app's connection. `Backups.start` calls it, and so does a restore. If your app cannot use the database,
-   * close the connection and throw: the restore is then undone.
+   * Opens the app's connection, and returns it, so that the adapter turns `secure_delete` on. `Backups.start` calls it,
+   * and so does a restore. If your app cannot use the database, close the connection and throw: the restore is then undone.
    */
   open(): unknown;
   /** Sets up a new connection as the app does, for example with SQLCipher's key. */
@@ -53,8 +53,10 @@ export function expoDatabase<Connection extends ExpoConnection>(
 ): AppDatabase {
   let isOpened = false;
   async function open(): Promise<void> {
-    if (!isOpened) await options.open();
+    if (isOpened) return;
+    const connection = (await options.open()) as Partial<ExpoConnection> | undefined;
     isOpened = true;
+    await connection?.execAsync?.(SECURE_DELETE);
   }
   return {
     path: `${sqlite.defaultDatabaseDirectory}/${name}`,

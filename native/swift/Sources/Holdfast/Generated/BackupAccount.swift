@@ -466,6 +466,7 @@ extension BackupAccount {
   ///   - appVersion: It is listed with each snapshot.
   ///   - isDatabaseKeyElsewhere: True if a new device gets that key by other means.
   ///   - otherDatabases: The further databases that the app keeps open.
+  ///   - rewrites: The files that the app empties or shortens on purpose, such as `*.log`.
   ///   - syncsDevices: True if the app synchronises a person's devices by itself.
   ///   - getDatabaseKey: For an encrypted database: gives the key that opens it now. Each snapshot keeps that key.
   ///   - setDatabaseKey: Saves the key with which the app opens the database from now on. A restore calls it inside
@@ -485,6 +486,7 @@ extension BackupAccount {
     appVersion: String? = nil,
     isDatabaseKeyElsewhere: Bool? = nil,
     otherDatabases: [any LentDatabase]? = nil,
+    rewrites: [String]? = nil,
     syncsDevices: Bool? = nil,
     getDatabaseKey: (@Sendable () async throws -> String)? = nil,
     setDatabaseKey: (@Sendable (String) async throws -> Void)? = nil,
@@ -504,6 +506,7 @@ extension BackupAccount {
       "keepDays": keepDays,
       "appVersion": appVersion,
       "isDatabaseKeyElsewhere": isDatabaseKeyElsewhere,
+      "rewrites": rewrites,
       "syncsDevices": syncsDevices,
     ]
     call.callbacks["database"] = database?.callback()

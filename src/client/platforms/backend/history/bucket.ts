@@ -147,6 +147,13 @@ export class Bucket {
     }
   }
 
+  /** Reads the bucket's lifecycle rules, each as XML. @throws `configuration` if the access key may not */
+  async lifecycleRules(signal: AbortSignal): Promise<string[]> {
+    // A bucket without rules answers 404.
+    const answer = await this.#send('GET', '', { lifecycle: '' }, { expected: [404], signal });
+    return answer.split('<Rule>').slice(1);
+  }
+
   /**
    * Returns when the newest object under a prefix was written, or 0 if there is none. Earlier versions count, so
    * that a stolen login cannot hide an upload by deleting it.

@@ -13,6 +13,7 @@ import {
 import { isObjectName } from '../../../history/storage/storage.ts';
 import { isRetryable } from '../../../vault/transport/retryable.ts';
 import { Bucket, type BucketOptions, listQuery } from './bucket.ts';
+import { ExpiryCheck } from './expiry.ts';
 import { Quotas } from './quota.ts';
 import { BUCKET_SILENT, VersioningCheck } from './versioning.ts';
 
@@ -101,6 +102,7 @@ export function historyHandler(options: HistoryHandlerOptions): HistoryHandler {
   const { quotaBytes, folderOf = escapeId } = options;
   if (typeof quotaBytes !== 'function') checkQuota(quotaBytes);
   const versioning = new VersioningCheck(bucket, options.bucket.isVersioned);
+  const expiry = new ExpiryCheck(bucket);
 
   function prefixOf(user: string): string {
     if (typeof user !== 'string' || user === '') fail('malformed', "the user's id must be a string");
@@ -152,6 +154,7 @@ export function historyHandler(options: HistoryHandlerOptions): HistoryHandler {
     const { keepsDeleted, refusal } = await versioning.policy(prefix, isWrite);
     // Without URLs in the answer, the device retries.
     if (isWrite && refusal === BUCKET_SILENT) return respond(503, { error: refusal });
+    if (isWrite && keepsDeleted && refusal === undefined) await expiry.warnOnce(prefix);
     const refused = refusal === undefined ? await reserve(user, requests) : writes;
     const urls = await Promise.all(
       requests.map(async (wanted) => (refused.includes(wanted) ? '' : sign(user, wanted))),

@@ -116,6 +116,10 @@ const openBackups = method({
     ],
     isDatabaseKeyElsewhere: [optional(boolean), 'True if a new device gets that key by other means.'],
     otherDatabases: [optional(list(database)), 'The further databases that the app keeps open.'],
+    rewrites: [
+      optional(list(string)),
+      'The files that the app empties or shortens on purpose, such as `*.log`.',
+    ],
     syncsDevices: [optional(boolean), "True if the app synchronises a person's devices by itself."],
     onState: stateCallback(backupsState),
     headers: [callback(nothing, map(string)), "Gives the headers of this person's login, for that server."],

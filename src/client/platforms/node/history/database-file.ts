@@ -9,7 +9,7 @@ const LOCK_BYTES = { start: 2 ** 30, end: 2 ** 30 + 512 };
 /**
  * The open descriptors of databases, by path. A process that closes any descriptor of a file loses all its POSIX
  * locks on it. Another process could then delete the write-ahead log under the app. So a descriptor stays open
- * until its path points to another file.
+ * until its path points to another file, a restore replaces the file, or the person signs out.
  */
 const descriptors = new Map<string, number>();
 
@@ -20,6 +20,12 @@ function descriptorOf(path: string): number {
   if (kept !== undefined) closeSync(kept);
   descriptors.set(path, opened);
   return opened;
+}
+
+export function releaseDatabaseFile(path: string): void {
+  const kept = descriptors.get(path);
+  descriptors.delete(path);
+  if (kept !== undefined) closeSync(kept);
 }
 
 /** Implements `FileSystem.openInodes`. It leaves out the descriptors that this module keeps. */
@@ -52,7 +58,7 @@ export function readDatabaseFile(path: string, offset: number, buffer: Uint8Arra
     return buffer.subarray(0, filled);
   } finally {
     // Close the file on Windows, which has no such locks and cannot replace an open file.
-    if (process.platform === 'win32' && descriptors.delete(path)) closeSync(source);
+    if (process.platform === 'win32') releaseDatabaseFile(path);
   }
 }
 

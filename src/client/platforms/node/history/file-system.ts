@@ -34,7 +34,7 @@ import { yieldingAfter } from '../../../history/files/turns.ts';
 import { free } from '../../../history/memory.ts';
 import { syncFolder } from '../files.ts';
 import { isBusy, whenUnlocked, whenUnlockedSync } from '../short-locks.ts';
-import { copyDatabaseFile, openInodes, readDatabaseFile } from './database-file.ts';
+import { copyDatabaseFile, openInodes, readDatabaseFile, releaseDatabaseFile } from './database-file.ts';
 import { queryInThread } from './query-in-thread.ts';
 import { rename } from './rename.ts';
 
@@ -191,6 +191,7 @@ export const nodeFileSystem: FileSystem = {
   append,
   copy: copyDatabaseFile,
   readDatabase: readDatabaseFile,
+  releaseDatabase: releaseDatabaseFile,
   // Open the copy for writing. Otherwise SQLite would leave a write-ahead log next to it.
   queryCopy: (path, sql) => queryInThread({ path, options: {}, sql }),
   openInodes,

@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { fail } from '#protocol/base';
-import type { AppDatabase } from '../../../backups/options.ts';
+import { type AppDatabase, SECURE_DELETE } from '../../../backups/options.ts';
 import { queryInThread } from './query-in-thread.ts';
 
 /** What node:sqlite's `DatabaseSync` and better-sqlite3's `Database` have in common. */
@@ -113,6 +113,7 @@ export function sqliteDatabase(
   let current = typeof database === 'string' ? undefined : database;
   let Library = libraryPath && current ? loadLibrary(libraryPath, current) : undefined;
   let opening: Promise<SqliteConnection> | undefined;
+  if (current !== undefined) query(current, SECURE_DELETE);
 
   /** Opens the connection unless it is open. Concurrent calls share one. */
   async function connect(): Promise<SqliteConnection> {
@@ -120,6 +121,7 @@ export function sqliteDatabase(
     opening ??= Promise.resolve().then(open);
     try {
       current = await opening;
+      query(current, SECURE_DELETE);
       return current;
     } finally {
       opening = undefined;

@@ -45,7 +45,25 @@ public abstract class AndroidDatabase private constructor(
      * Runs the app's queries or a transaction, while no restore can close the database. Several threads may be in here
      * at once. Keep neither the database nor a cursor beyond [work].
      */
-    public fun <T> access(work: (SQLiteDatabase) -> T): T = lock.read { work(writableDatabase) }
+    public fun <T> access(work: (SQLiteDatabase) -> T): T = lock.read { work(opened()) }
+
+    /** The connection on which `secure_delete` is on. Without that, deleted rows stay in the file and its backups. */
+    @Volatile
+    private var prepared: SQLiteDatabase? = null
+
+    // This is not in `onConfigure`, which an app may override without calling this class.
+    private fun opened(): SQLiteDatabase = writableDatabase.also { database ->
+        if (database === prepared) return@also
+        // In a transaction, the statement runs on the pool's connection that writes.
+        database.beginTransactionNonExclusive()
+        try {
+            database.rawQuery("PRAGMA secure_delete = ON", null).use(::rowsOf)
+            database.setTransactionSuccessful()
+        } finally {
+            database.endTransaction()
+        }
+        prepared = database
+    }
 
     // Android keeps other threads out of this thread's transactions.
     final override suspend fun withConnection(use: (query: SqlQuery) -> Unit): Unit = lock.read {

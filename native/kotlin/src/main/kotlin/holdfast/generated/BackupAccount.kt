@@ -512,6 +512,7 @@ public class BackupAccount internal constructor(
      * inside `whileClosed`.
      * @param isDatabaseKeyElsewhere True if a new device gets that key by other means.
      * @param otherDatabases The further databases that the app keeps open.
+     * @param rewrites The files that the app empties or shortens on purpose, such as `*.log`.
      * @param syncsDevices True if the app synchronises a person's devices by itself.
      * @param headers Gives the headers of this person's login, for that server.
      */
@@ -531,6 +532,7 @@ public class BackupAccount internal constructor(
         setDatabaseKey: (suspend (String) -> Unit)? = null,
         isDatabaseKeyElsewhere: Boolean? = null,
         otherDatabases: List<LentDatabase>? = null,
+        rewrites: List<String>? = null,
         syncsDevices: Boolean? = null,
         headers: suspend () -> Map<String, String>,
     ): Backups {
@@ -552,6 +554,7 @@ public class BackupAccount internal constructor(
             "setDatabaseKey" to setDatabaseKey?.let { _ -> Callback.of(setDatabaseKey) { it.asString() } },
             "isDatabaseKeyElsewhere" to isDatabaseKeyElsewhere,
             "otherDatabases" to otherDatabases?.map { remote.lenderOf(it) },
+            "rewrites" to rewrites,
             "syncsDevices" to syncsDevices,
             "onState" to states.callback,
             "headers" to Callback.of(headers),
