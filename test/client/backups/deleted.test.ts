@@ -256,3 +256,8 @@ it('no descriptor stays once the app has closed its database after a logout, or 
   rmSync(phone.folder, { recursive: true });
   expect(left()).toEqual([]);
 });
+
+it('a backup makes one snapshot if no pack is due for the sweep', async () => {
+  const phone = await new World().device('phone');
+  expect(await phone.backups.list()).toHaveLength(1);
+});

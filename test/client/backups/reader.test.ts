@@ -15,6 +15,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { readingWithoutGaps } from '../../../src/client/backups/local/page-gaps.ts';
 import { nodeFileSystem } from '../../../src/client/platforms/node/history/file-system.ts';
 import { openBackups, sqliteDatabase } from '../../../src/client/platforms/node/history/index.ts';
 import { newFolder } from '../history/samples.ts';
@@ -89,7 +90,8 @@ class App {
   /** Compares the newest snapshot with the file, which the app must not have changed since. */
   async expectExactCopy(): Promise<void> {
     const stored = await (await this.world.history().open()).read('messages.db');
-    const file = nodeFileSystem.readDatabase!(this.path, 0, new Uint8Array(stored.length + 1));
+    const read = readingWithoutGaps(nodeFileSystem.readDatabase!, this.path, stored.length);
+    const file = read(this.path, 0, new Uint8Array(stored.length + 1));
     expect(digestOf(stored)).toBe(digestOf(file));
   }
 

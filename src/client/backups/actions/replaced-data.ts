@@ -97,11 +97,9 @@ async function upload(context: BackupsContext, remote: RemoteHistory, aside: Rep
     },
   );
   // The restored data does not descend from this snapshot, so its next backup learns of these files from the record.
+  // They need no alert if the backup that has them stays on offer.
   const isRestored = restoredFilesTest(context);
-  await noteVanished(
-    context,
-    vanished.filter((file) => !isRestored(file)),
-  );
+  await noteVanished(context, endsBackup ? vanished.filter((file) => !isRestored(file)) : []);
   const unsaved = new Set(skipped.map(({ name }) => name));
   await noteUploaded(context, id, unsaved);
   const unreadable = moved.find(({ name }) => unsaved.has(name));

@@ -86,7 +86,7 @@ export async function planSweep(
   const packs = new Set<string>();
   let leftBytes = request.budgetBytes;
   let day = Math.min(Math.max(request.firstDay, today + 1 - SLOTS), today + 1);
-  for (; day <= today && leftBytes > 0; day += 1) {
+  for (; day <= today; day += 1) {
     const inSlot = [...new Set(own.flatMap((table) => table.packs))].filter(
       (pack) => slotOf(pack) === day % SLOTS,
     );
