@@ -109,6 +109,21 @@ it("after a cancelled restore, the device's own earlier backup stays on offer", 
   expect(phone.count('phone')).toBe(100);
 });
 
+it('that backup also stays on offer if the restore is cancelled before the replaced data is uploaded', async () => {
+  const world = new World();
+  await world.device('tablet');
+  const phone = await world.device('phone');
+  const [own, wrong] = await phone.backups.devices();
+  const stop = new AbortController();
+  phone.backups.subscribe(({ restoring }) => restoring === 'files' && stop.abort());
+  const restore = phone.backups.restore({ id: wrong!.id, accept: ['device-data'], signal: stop.signal });
+  await expect(restore).rejects.toMatchObject({ code: 'aborted' });
+  await phone.backups.cancelRestore();
+  expect((await phone.backups.list()).some(({ isReplaced }) => isReplaced)).toBe(false);
+  await phone.live(3);
+  expect((await phone.backups.devices()).map(({ id }) => id)).toContain(own!.id);
+});
+
 it('the question carries its proposal and its choices as data', async () => {
   const world = new World();
   await world.device('laptop', { appVersion: '4.0' });

@@ -117,8 +117,9 @@ it.each(['unlistedWal', 'unlistedDelete'] as const)('an open database is never r
   });
 });
 
-it('a backup leaves out an open database that has a log', () => {
+it('a backup leaves out an open database, with a log or without one', () => {
   expect(report.unlistedWal).toMatchObject({ nextBackup: { kind: 'partial' } });
+  expect(report.unlistedDelete).toMatchObject({ nextBackup: { kind: 'partial' } });
 });
 
 it('an open database that is still empty is never replaced', () => {

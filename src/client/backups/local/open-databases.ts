@@ -37,6 +37,7 @@ export async function isOpenDatabase(context: BackupsContext, name: string): Pro
   if (!mayBeDatabase(info)) return false;
   if (await hasSqliteLog(files, path).catch(() => false)) return true;
   if ((await attachedPaths(context)).some((attached) => isSameFile(files, attached, path))) return true;
+  if (files.isOpen) return (await looksLikeDatabase(context, path)) && files.isOpen(path);
   return isOpen(context, info) && looksLikeDatabase(context, path);
 }
 
@@ -72,9 +73,10 @@ async function candidatesIn(context: BackupsContext, items: readonly Item[]): Pr
   const openInodes = context.files.openInodes();
   const attachedNames = new Set((await attachedPaths(context)).map(baseNameOf));
   const candidates = new Set<string>();
-  for (const { name, inode } of items) {
+  for (const { name, inode, size } of items) {
     const hasDescriptor = inode !== undefined && openInodes?.has(inode);
-    if (hasDescriptor || attachedNames.has(baseNameOf(name))) candidates.add(name);
+    const mustAsk = context.files.isOpen !== undefined && typeof size === 'number' && hasWholePages(size);
+    if (hasDescriptor || mustAsk || attachedNames.has(baseNameOf(name))) candidates.add(name);
     if (databaseOf(name) !== name) candidates.add(databaseOf(name));
   }
   return candidates;

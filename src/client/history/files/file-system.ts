@@ -79,6 +79,8 @@ export interface FileSystem {
    * @returns undefined if the platform cannot tell
    */
   openInodes(): ReadonlySet<number> | undefined;
+  /** Tells whether any program has the file open, on a system that lists no descriptors. It blocks others for a moment. */
+  isOpen?(path: string): boolean;
   /** Sets a file's date, if the platform can. */
   setModified?(path: string, timeMs: number): void;
   rename(from: string, to: string): void;

@@ -45,6 +45,16 @@ function offeredAmong(
 }
 
 /**
+ * Lists the replaced data that this backup descends from, with the backups that it ends. If the person has cancelled
+ * the restore, the device's last snapshot keeps its earlier backup on offer, even if the replaced data was uploaded later.
+ */
+function endedByRestore(catalogue: Catalogue, draft: Draft): string[] {
+  const [ofParent] = lineagesOf(catalogue, draft.parent ? [draft.parent.id] : []);
+  const offered = ofParent?.device === draft.device ? (ofParent.onOffer ?? []) : [];
+  return replacedBefore(catalogue, draft, draft.nowMs).filter((id) => !offered.includes(id));
+}
+
+/**
  * Lists the ancestors that the parent keeps listed as a device's backup, although their own device has since made a
  * descendant. That later backup is listed instead, and has their files.
  */
@@ -90,7 +100,7 @@ export function lineageWithPolicy(catalogue: Catalogue, policy: BackupPolicy, dr
   const { replacedBy, database, otherDatabases, databaseKey, appVersion } = policy;
   const ended = replacedBy
     ? []
-    : [...replacedBefore(catalogue, draft, nowMs), ...continuedElsewhere(catalogue, draft)];
+    : [...endedByRestore(catalogue, draft), ...continuedElsewhere(catalogue, draft)];
   const replaces = union(draft.replaces, ended);
   const byMarks = lineageByMarks(catalogue, {
     ...draft,

@@ -36,7 +36,7 @@ import { syncFolder } from '../files.ts';
 import { isBusy, whenUnlocked, whenUnlockedSync } from '../short-locks.ts';
 import { copyDatabaseFile, openInodes, readDatabaseFile, releaseDatabaseFile } from './database-file.ts';
 import { queryInThread } from './query-in-thread.ts';
-import { rename } from './rename.ts';
+import { isOpenOnWindows, rename } from './rename.ts';
 
 const PIECE_BYTES = 1 << 20;
 const WRITE_BYTES = 512 << 10;
@@ -195,6 +195,7 @@ export const nodeFileSystem: FileSystem = {
   // Open the copy for writing. Otherwise SQLite would leave a write-ahead log next to it.
   queryCopy: (path, sql) => queryInThread({ path, options: {}, sql }),
   openInodes,
+  ...(process.platform === 'win32' && { isOpen: isOpenOnWindows }),
   setModified: (path, timeMs) => utimesSync(path, new Date(), new Date(timeMs)),
   rename,
   remove: (path) => whenUnlockedSync(() => remove(path)),

@@ -14,6 +14,16 @@ function requireClosed(path: string): void {
   }
 }
 
+/** Implements `FileSystem.isOpen`. */
+export function isOpenOnWindows(path: string): boolean {
+  try {
+    requireClosed(path);
+    return false;
+  } catch {
+    return true;
+  }
+}
+
 function renameOnWindows(from: string, to: string): void {
   const there = lstatSync(to, { throwIfNoEntry: false });
   if (there?.isFile()) {
