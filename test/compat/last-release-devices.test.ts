@@ -2,7 +2,9 @@
  * A device with the last release shares the storage with today's devices.
  * @needs releases
  */
+import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import type { openHistory } from '../../src/client/history.ts';
 import { DAY_MS, HOUR_MS, World } from '../client/backups/world.ts';
@@ -75,4 +77,27 @@ it('a restore by the last release ignores replaced data, and lets the person cho
   await expect(oldDeviceIn(world).open()).rejects.toMatchObject({ code: 'not-allowed' });
   const rivals = (await oldDeviceIn(world).list()).filter(({ isRival }) => isRival);
   expect(rivals.map(({ device }) => device).sort()).toEqual(['former', 'phone']);
+});
+
+it('a new phone keeps an emptied file whose snapshot the last release has protected', async () => {
+  const world = new World();
+  const next = await world.phone({ keepDays: 1 });
+  const release = checkOut(LAST_RELEASE.commit);
+  const { Phone } = await import(`${release}/test/client/backups/phone.ts`);
+  const { MemoryFleet } = await import(`${release}/src/client/testing/fleet.ts`);
+  const fleet = {
+    optionsFor: (user: string) => world.fleet.optionsFor(user),
+    advance: (ms: number) => world.fleet.advance(ms),
+    openBackupAccount: MemoryFleet.prototype.openBackupAccount,
+  };
+  const old = new Phone({ fleet, bucket: world.bucket }, { device: 'old' });
+  await old.account.unlock({ key: world.key });
+  for (const content of ['the only copy', '']) {
+    old.write('diary.txt', content);
+    await old.live(1);
+  }
+  await next.restore();
+  await next.live(2);
+  await next.answer('vanished-files', 'restore');
+  expect(readFileSync(join(next.folder, 'diary.txt'), 'utf8')).toBe('the only copy');
 });

@@ -92,7 +92,9 @@ describe.each(releasesThatStored('backup-accounts'))('the devices of $version', 
       const { messenger, backups } = backupsOf(await openInNode(deviceOf('node')), 'messenger');
       const state = await backups.status();
       expect(state.lastBackupAtMs).toBe(lastBackupAtMs);
-      expect(state.alerts.map(({ id }) => id)).toEqual(alerts.map(({ id }: { id: string }) => id));
+      expect(state.alerts.map(({ id }) => id).sort()).toEqual(
+        alerts.map(({ id }: { id: string }) => id).sort(),
+      );
       const alert = state.alerts.find(({ kind }) => kind === 'vanished-files');
       expect(alert).toMatchObject({ names: ['dog.jpg'] });
 

@@ -6,6 +6,7 @@ import { fail } from '#protocol/base';
 import { BackupAccount } from '../account/backup-account.ts';
 import { isCandidate, isSameKey, withReportedExposure } from '../account/device/key-list.ts';
 import type { FileSystem } from '../history/files/file-system.ts';
+import { unlessFailing } from '../history/files/restore-files.ts';
 import type { Primitives } from '../history/primitives.ts';
 import { RETRY_DELAYS_MS } from '../history/retry.ts';
 import type { HistoryCallOptions, HistoryOptions } from '../history/types.ts';
@@ -110,6 +111,7 @@ export class BackupsContext implements BackupsSetup {
       this.platform.files(),
       names,
       (record) => !isForeign(record, this.owner),
+      (name) => unlessFailing(() => this.files.find(this.layout.pathOf(name))) !== undefined,
     );
   }
 

@@ -261,3 +261,16 @@ it('a backup makes one snapshot if no pack is due for the sweep', async () => {
   const phone = await new World().device('phone');
   expect(await phone.backups.list()).toHaveLength(1);
 });
+
+it('a pointer map that begins with free pages is not taken for a b-tree page', async () => {
+  const path = join(newFolder(), 'app.db');
+  using database = new DatabaseSync(path);
+  database.exec(`PRAGMA page_size = 1024; PRAGMA auto_vacuum = INCREMENTAL; PRAGMA synchronous = OFF;
+    CREATE TABLE notes (body); INSERT INTO notes VALUES (randomblob(500000)); DELETE FROM notes`);
+  const file = readFileSync(path);
+  const pieces: Uint8Array[] = [];
+  for await (const piece of withoutGaps(file, file.length)) pieces.push(piece.slice());
+  writeFileSync(`${path}.copy`, Buffer.concat(pieces));
+  using copy = new DatabaseSync(`${path}.copy`);
+  expect(copy.prepare('PRAGMA integrity_check').get()).toMatchObject({ integrity_check: 'ok' });
+});

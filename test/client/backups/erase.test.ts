@@ -15,7 +15,8 @@ async function withDeletedSecret(world: World): Promise<Phone> {
   phone.database.exec(`INSERT INTO messages VALUES ('secret', '${SECRET}')`);
   phone.say('later', 100);
   await phone.live(1);
-  phone.database.exec("DELETE FROM messages WHERE tag = 'secret'");
+  // This leaves the row in the file, as an app with an earlier release did.
+  phone.database.exec("PRAGMA secure_delete = OFF; DELETE FROM messages WHERE tag = 'secret'");
   await phone.live(1);
   return phone;
 }
@@ -176,7 +177,7 @@ describe('erase', () => {
     expect((await world.find('other')).messages).toBe(20);
   });
 
-  it('keeps all snapshots of other devices, including older daily ones and those with vanished files', async () => {
+  it('keeps the snapshots that another device has made since the restore, with its vanished files', async () => {
     const world = new World();
     const laptop = await world.device('laptop');
     const phone = await world.phone();
@@ -186,7 +187,10 @@ describe('erase', () => {
     await laptop.live(2, 'later');
     const own = (await laptop.backups.list()).filter(({ device }) => device === 'laptop');
     expect(await erase(phone)).toMatchObject({ kind: 'done' });
-    expect((await laptop.backups.list()).slice(1).map(({ id }) => id)).toEqual(own.map(({ id }) => id));
+    const later = own.slice(0, 2).map(({ id }) => id);
+    expect((await laptop.backups.list()).slice(1).map(({ id }) => id)).toEqual(later);
+    await laptop.answer('vanished-files', 'restore');
+    expect(laptop.photos).toHaveLength(2);
   });
 
   it('asks separately before it deletes the backups of another key', async () => {

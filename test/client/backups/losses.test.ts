@@ -118,7 +118,8 @@ it.each(['messages', 'photos'] as const)(
     const found = await world.find('mid');
     expect([phone.kinds.length, found[what]]).toEqual([1, what === 'messages' ? 3000 : 100]);
     await phone.answer(phone.alerts[0]!.kind, 'give-up');
-    await phone.live(3);
+    // Each day's snapshot carries vanished files, so those leave as the days expire.
+    await phone.live(what === 'messages' ? 3 : 31);
     expect([phone.kinds, (await world.find('mid'))[what]]).toEqual([[], 0]);
   },
 );

@@ -111,7 +111,8 @@ function afterEachRead(work: (offset: number) => void): void {
   const read = nodeFileSystem.readDatabase!;
   const spy = vi.spyOn(nodeFileSystem, 'readDatabase').mockImplementation((path, offset, buffer) => {
     const piece = read(path, offset, buffer);
-    work(offset);
+    // Leave out the look at the file's header.
+    if (buffer.length > 100) work(offset);
     return piece;
   });
   onTestFinished(() => spy.mockRestore());

@@ -270,3 +270,54 @@ describe('after a kill', () => {
     expect(app.key).toBe('ours');
   });
 });
+
+it('a file that the app deletes while it refuses a restored database raises no alert', async () => {
+  const world = new World();
+  const other = await App.started(world, { schema: 5 });
+  await other.backups.backUp();
+  const app = await App.started(world);
+  writeFileSync(join(app.folder, 'own.jpg'), 'token100001');
+  await app.backups.backUp();
+  app.onOpen = () => {
+    app.onOpen = undefined;
+    void app.backups.noteDeleted(['own.jpg']);
+    nodeFileSystem.remove(join(app.folder, 'own.jpg'));
+  };
+  await app.restore((await app.backups.devices()).find(({ isThisDevice }) => !isThisDevice)!.id);
+  await app.backups.backUp();
+  expect(app.alerts.map(({ kind }) => kind)).not.toContain('vanished-files');
+});
+
+it('a refused database stays if the app has used it since a kill stopped the undo', async () => {
+  const world = new World();
+  const other = await App.started(world, { schema: 5 });
+  other.say('theirs', 20);
+  await other.backups.backUp();
+  const app = await App.started(world, { schema: 4 });
+  const { rename } = nodeFileSystem;
+  let departures = 0;
+  const spy = vi.spyOn(nodeFileSystem, 'rename').mockImplementation((from, to) => {
+    if (from === join(app.folder, 'messages.db') && ++departures === 2)
+      throw Object.assign(new Error('the process is dead'), { code: 'EIO' });
+    rename(from, to);
+  });
+  await app.restore();
+  spy.mockRestore();
+  app.design = { schema: 5 };
+  const backups = app.openBackups(app.openMain());
+  app.say('later', 3);
+  await backups.backUp();
+  expect([app.count('theirs'), app.count('later')]).toEqual([20, 3]);
+});
+
+it('a file that a restore replaces is saved, even if status ran before the app opened the database', async () => {
+  const world = new World();
+  const [name] = (await world.device('former')).photos as [string];
+  const phone = await world.phone();
+  phone.write(name, 'my own photo');
+  for (let step = 0; !existsSync(phone.path); step += 1)
+    await phone.killedAfterClosing(step, () => phone.restore());
+  await phone.backups.status();
+  await phone.restore();
+  expect(await world.versionsOf(name)).toContain('my own photo');
+});

@@ -207,9 +207,19 @@ describe('an unfinished restore', () => {
     const store = RecordStore.at(path);
     const files = ['a', 'b', 'c'].map((name) => ({ name, bytes: 1 }));
     await store.update(nodeFileSystem, () => ({ awaited: [{ snapshot: '', files, hasEnded: false }] }));
-    await store.noteDeleted(nodeFileSystem, ['a'], () => false);
+    await store.noteDeleted(
+      nodeFileSystem,
+      ['a'],
+      () => false,
+      () => false,
+    );
     appendFileSync(path, '["to');
-    await store.noteDeleted(nodeFileSystem, ['b'], () => true);
+    await store.noteDeleted(
+      nodeFileSystem,
+      ['b'],
+      () => true,
+      () => false,
+    );
     await store.update(nodeFileSystem, () => ({}));
     expect(store.record.deleted).toEqual(['b']);
   });

@@ -173,3 +173,11 @@ it('refuses a list that begins with a path, or has one file name twice', async (
     expect(() => app.openBackups()).toThrow(expect.objectContaining({ code: 'configuration' }));
   }
 });
+
+it('an unlisted database that is open, and still an empty file, is not replaced', async () => {
+  const world = new World();
+  await (await App.started(world, { archive: 'attached' })).backups.backUp();
+  const app = await App.started(world);
+  using _ = new DatabaseSync(join(app.folder, 'archive.db'));
+  expect((await app.restore()).message).toContain('except for 1 file');
+});

@@ -46,7 +46,8 @@ async function forge(
   const forged = {
     ...options,
     policy: {
-      ...{ held: [], heldForRollback: [], onOffer: [], awaited: [], isDeleted: () => true, ...policy },
+      ...{ held: [], vanished: [], onOffer: [], awaited: [], otherDatabases: [], sweepBytes: 0 },
+      ...{ isDeleted: () => true, isRewritten: () => false, onVanished: nothing, ...policy },
       ...{ databaseIn: nothing, onLoss: nothing, onMissingPacks: nothing, onPublished: nothing },
       yieldToEventLoop: nothing,
     },
@@ -56,7 +57,7 @@ async function forge(
 
 /**
  * Stores a snapshot with the mark of the owner's last one.
- * @param held the snapshots of which it claims that they only keep vanished files
+ * @param held the snapshots that it claims to protect
  */
 const forgeTwin = (world: World, owner: Phone, items: readonly Item[], held: readonly string[] = []) =>
   forge(world, { marks: marksOf(owner).slice(-1) }, { held }, items);
@@ -120,7 +121,7 @@ describe('after a rotation', () => {
     const names = phone.photos.slice(1);
     phone.remove(...names);
     await phone.live(1);
-    expect(phone.alerts).toMatchObject([{ kind: 'vanished-files', names }]);
+    expect(phone.alerts).toMatchObject([{ kind: 'vanished-files', names }, { kind: 'check-due' }]);
   });
 
   it('a thief’s snapshot with a copied lineage marker cannot keep a new phone from asking about an emptied database', async () => {

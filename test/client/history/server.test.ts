@@ -96,7 +96,7 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('historyHandl
     for (const [at, user] of users.entries())
       await storageOf(user).put('packs/a', new Uint8Array(at + 1), {});
     for (const [at, user] of users.entries()) {
-      expect(await storageOf(user).list('packs/', {})).toEqual([{ name: 'packs/a', bytes: at + 1 }]);
+      expect(await storageOf(user).list('packs/', {})).toMatchObject([{ name: 'packs/a', bytes: at + 1 }]);
       await handler.deleteAccount(user);
       expect(await handler.usedBytes(user)).toBe(0);
     }

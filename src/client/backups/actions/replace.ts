@@ -8,7 +8,7 @@ import type { FileInfo } from '../../history/files/file-system.ts';
 import { hasLog } from '../../history/files/list-files.ts';
 import { LOG_SUFFIXES } from '../../history/files/restore-files.ts';
 import type { SizedItem } from '../../history/format/record.ts';
-import { vanishedIn } from '../../history/lineage/vanished.ts';
+import { fileNameOf, vanishedIn } from '../../history/lineage/vanished.ts';
 import type { Snapshot } from '../../history/snapshot.ts';
 import type { ItemInfo, SnapshotInfo } from '../../history/types.ts';
 import { throwIfAborted } from '../../vault/transport/abort.ts';
@@ -144,7 +144,8 @@ function planSwap(
     earlierDeletions: record.deleted.length,
     mark,
     change,
-    staysOnOffer: isOfOtherDevice && snapshot.items.some(({ name }) => layout.matchesExclude(name)),
+    staysOnOffer:
+      isOfOtherDevice && snapshot.items.some(({ name }) => layout.matchesExclude(fileNameOf(name))),
   };
 }
 

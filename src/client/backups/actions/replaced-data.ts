@@ -40,7 +40,7 @@ async function movedItemsOf(context: BackupsContext, { id }: ReplacedData): Prom
   return items;
 }
 
-/** Returns a function that tells whether the restore brings a file, or has brought it. */
+/** Returns a function that tells whether the restore brings a file of this name and size, or has brought it. */
 function restoredFilesTest(context: BackupsContext): (file: VanishedFile) => boolean {
   const awaited = new Map(
     context.record.awaited.flatMap(({ files }) => files.map(({ name, bytes }) => [name, bytes] as const)),
@@ -99,7 +99,10 @@ async function upload(context: BackupsContext, remote: RemoteHistory, aside: Rep
   // The restored data does not descend from this snapshot, so its next backup learns of these files from the record.
   // They need no alert if the backup that has them stays on offer.
   const isRestored = restoredFilesTest(context);
-  await noteVanished(context, endsBackup ? vanished.filter((file) => !isRestored(file)) : []);
+  await noteVanished(
+    context,
+    endsBackup ? vanished.map((file) => ({ ...file, mayBeBack: isRestored(file) })) : [],
+  );
   const unsaved = new Set(skipped.map(({ name }) => name));
   await noteUploaded(context, id, unsaved);
   const unreadable = moved.find(({ name }) => unsaved.has(name));

@@ -269,7 +269,7 @@ async function noteResult(context: BackupsContext, result: BackedUp, made: NewSn
     return {
       deleted,
       losses: [...record.losses, ...inherited],
-      ...withVanished({ ...record, vanished: [], deleted }, vanished),
+      ...withVanished({ ...record, deleted }, vanished, []),
       unpinned: union(
         record.unpinned,
         uncarried.map(({ snapshot }) => snapshot),

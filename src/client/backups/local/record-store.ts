@@ -3,7 +3,14 @@ import { fail, propertiesOf } from '#protocol/base';
 import type { FileSystem } from '../../history/files/file-system.ts';
 import { inTurn } from '../../vault/call-queue.ts';
 import { withVanishedFilesApart } from '../state/old-losses.ts';
-import { type BackupRecord, EMPTY_RECORD, type RecordChange, withDeleted } from '../state/record.ts';
+import {
+  type BackupRecord,
+  EMPTY_RECORD,
+  matcherOf,
+  type RecordChange,
+  withDeleted,
+  withNamesTaken,
+} from '../state/record.ts';
 import type { BackupsProgress } from '../state/types.ts';
 import { appendJsonLines, readJsonLines, writeJsonLines } from './text-files.ts';
 
@@ -88,17 +95,25 @@ export class RecordStore {
    * Records that the app has deleted these files. During a restore the record can be large, because it lists the
    * awaited files. So this only appends a line, and the next `update` removes the files from that list.
    * @param applies tells whether the record belongs to this account, and so may be changed
+   * @param exists tells whether the device has a file of this name
    */
   noteDeleted(
     files: FileSystem,
     names: readonly string[],
     applies: (record: BackupRecord) => boolean,
+    exists: (name: string) => boolean,
   ): Promise<void> {
     return inTurn(`record ${this.#path}`, async () => {
-      const isRestoring = this.#record.awaited.some(({ hasEnded }) => !hasEnded);
-      if (isRestoring && applies(this.#record) && (await this.#append(files, names).catch(() => false)))
-        return;
-      await this.#update(files, (record) => (applies(record) ? withDeleted(record, names) : {}), true);
+      const { awaited, vanished } = this.#record;
+      const isNamed = matcherOf(names);
+      const mayAppend =
+        awaited.some(({ hasEnded }) => !hasEnded) && !vanished.some(({ name }) => isNamed(name));
+      if (mayAppend && applies(this.#record) && (await this.#append(files, names).catch(() => false))) return;
+      const change = (record: BackupRecord): RecordChange => {
+        const marked = withNamesTaken(record.vanished, (name) => isNamed(name) && exists(name));
+        return applies(record) ? withDeleted({ ...record, vanished: marked }, names) : {};
+      };
+      await this.#update(files, change, true);
     });
   }
 

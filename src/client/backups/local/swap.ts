@@ -8,7 +8,7 @@ import { afterCommit, afterUndo } from '../state/after-restore.ts';
 import { hasCode, unlessUnavailable } from '../state/problems.ts';
 import type { DatabaseSwap, ReplacedData, SwapUndo } from '../state/record.ts';
 import { whileDatabasesClosed } from './app-callback.ts';
-import { newMark, presentDatabases, stampOfDatabases } from './app-data.ts';
+import { newMark, presentDatabases, sizeOfFile, stampOfDatabases } from './app-data.ts';
 import { removeAside } from './aside.ts';
 import { handOverKey, readKey, sealKey, unsealKey } from './database-key.ts';
 import { makeEmptyFolders } from './empty-folders.ts';
@@ -115,7 +115,9 @@ async function swapBack(context: BackupsContext, swap: DatabaseSwap, undo: SwapU
 
 /** Ends the restore. The refused databases stay as replaced data if the app may have written to them. */
 async function endUndo(context: BackupsContext, swap: DatabaseSwap, undo: SwapUndo): Promise<void> {
-  await context.update((record) => afterUndo(record, swap, undo));
+  await context.update((record) =>
+    afterUndo(record, swap, undo, (name) => sizeOfFile(context, name) === undefined),
+  );
   if (undo.stamp === swap.stamp) await removeAside(context, undo.asideId);
 }
 

@@ -13,8 +13,8 @@ import {
 } from './record.ts';
 
 /**
- * Updates the record after a restore has replaced the database. It keeps the vanished files that the restored
- * snapshot lacks, adds those that it carries, and forgets the other losses. The snapshots of those stay, and the next
+ * Updates the record after a restore has replaced the database. It keeps the vanished files,
+ * adds those that the restored snapshot carries, and forgets the other losses. The snapshots of those stay, and the next
  * backup raises their alerts again if needed.
  * @param databaseStamp undefined if the app may have written to the restored database
  */
@@ -30,7 +30,10 @@ export function afterCommit(
   const awaited = { ...swap.awaited, files: swap.awaited.files.filter(({ name }) => !isDeleted(name)) };
   const restored = new Set([...namesIn([awaited]), ...databaseItems]);
   const sizes = new Map(awaited.files.map(({ name, bytes }) => [name, bytes]));
-  const vanished = record.vanished.filter(({ name, bytes }) => sizes.get(name) !== bytes);
+  const vanished = record.vanished.map((file) => ({
+    ...file,
+    mayBeBack: sizes.get(file.name) === file.bytes,
+  }));
   return {
     commit: undefined,
     chosen: undefined,
@@ -84,13 +87,15 @@ export function afterUndo(
   { source, deleted }: BackupRecord,
   swap: DatabaseSwap,
   undo: SwapUndo,
+  isGone: (name: string) => boolean,
 ): RecordChange {
   const message = describeUnopenable(source, undo.stamp !== swap.stamp);
   return {
     commit: undefined,
     chosen: undefined,
     source: undefined,
-    deleted: deleted.slice(0, swap.earlierDeletions),
+    // Later deletions concern the refused data, unless a file of the device has really gone.
+    deleted: deleted.filter((name, at) => at < (swap.earlierDeletions ?? deleted.length) || isGone(name)),
     problem: { code: 'store-unavailable', message, detail: undo.detail },
   };
 }

@@ -11,6 +11,7 @@ import {
   type KnownBackup,
   namesIn,
   type RecordChange,
+  vanishedFilesIn,
 } from './record.ts';
 import type { AnswerId, BackupAlert, DataAlert, DataAlertDetails } from './types.ts';
 
@@ -161,7 +162,7 @@ function vanishedData({ record }: AlertInput): readonly AlertCondition[] {
 function vanishedFiles({ record }: AlertInput): readonly AlertCondition[] {
   if (record.vanished.length === 0) return [];
   const awaited = new Set(namesIn(record.awaited));
-  const files = record.vanished.filter(({ name }) => !awaited.has(name));
+  const files = vanishedFilesIn(record).filter(({ name }) => !awaited.has(name));
   if (files.length === 0) return [];
   const counts = new Map<string, number>();
   for (const batch of files.map(batchOf)) counts.set(batch, (counts.get(batch) ?? 0) + 1);

@@ -313,22 +313,41 @@ export function withoutLoss(record: BackupRecord, snapshot: string | undefined):
 }
 
 /** Leaves out the vanished files that have been given up, or deleted on purpose. */
-export const unlessDeleted = (
+const unlessDeleted = (
   files: readonly VanishedFile[],
   isDeleted: (name: string) => boolean,
 ): VanishedFile[] =>
-  files.filter(({ name, item, isNameTaken }) => !isDeleted(item) && (isNameTaken || !isDeleted(name)));
+  files.filter(
+    ({ name, item, isNameTaken }) =>
+      !(isVanishedItem(item) && isDeleted(item)) && (isNameTaken || !isDeleted(name)),
+  );
 
-/** Adds vanished files to the record. A later entry for the same item replaces the earlier one. */
+/** Marks the vanished files whose name another file has got. Only the person can give those up. */
+export const withNamesTaken = (
+  files: readonly VanishedFile[],
+  isTaken: (name: string) => boolean,
+): VanishedFile[] => files.map((file) => (isTaken(file.name) ? { ...file, isNameTaken: true } : file));
+
+/**
+ * Adds vanished files to the record. A later entry for the same item replaces the earlier one.
+ * @param kept the entries of the record that stay
+ */
 export function withVanished(
   { vanished, deleted }: BackupRecord,
   files: readonly VanishedFile[],
+  kept = vanished,
 ): RecordChange {
   const keyOf = ({ item, snapshot }: VanishedFile): string =>
     isVanishedItem(item) ? item : `${snapshot} ${item}`;
-  const all = new Map([...vanished, ...files].map((file) => [keyOf(file), file]));
-  return { vanished: unlessDeleted([...all.values()], matcherOf(deleted)) };
+  const all = new Map([...kept, ...files].map((file) => [keyOf(file), file]));
+  const taken = new Set(vanished.filter(({ isNameTaken }) => isNameTaken).map(({ name }) => name));
+  const marked = withNamesTaken([...all.values()], (name) => taken.has(name));
+  return { vanished: unlessDeleted(marked, matcherOf(deleted)) };
 }
+
+/** Lists the vanished files about which the person is asked. */
+export const vanishedFilesIn = ({ vanished }: BackupRecord): VanishedFile[] =>
+  vanished.filter(({ mayBeBack }) => !mayBeBack);
 
 /** Records that these files were deleted on purpose, so that they are neither restored nor reported as lost. */
 export function withDeleted(record: BackupRecord, names: readonly string[]): RecordChange {
@@ -337,6 +356,8 @@ export function withDeleted(record: BackupRecord, names: readonly string[]): Rec
     deleted: [...record.deleted, ...names],
     ...withoutAwaited(record, isDeleted),
     vanished: unlessDeleted(record.vanished, isDeleted),
+    // Replaced data may be uploaded after the next backup has cleared `deleted`.
+    aside: record.aside.map((data) => ({ ...data, deleted: [...data.deleted, ...names] })),
   };
 }
 
@@ -352,5 +373,9 @@ export function withoutSnapshots(record: BackupRecord, removed: readonly string[
 }
 
 /** Tells whether some data is only in earlier snapshots, and the person has not decided about it. */
-export const hasOpenQuestions = ({ awaited, losses, vanished, aside, chosen }: BackupRecord): boolean =>
-  awaited.length + losses.length + vanished.length + aside.length > 0 || chosen !== undefined;
+export function hasOpenQuestions(record: BackupRecord): boolean {
+  const { awaited, losses, aside, chosen } = record;
+  return (
+    awaited.length + losses.length + vanishedFilesIn(record).length + aside.length > 0 || chosen !== undefined
+  );
+}

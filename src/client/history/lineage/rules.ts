@@ -154,10 +154,12 @@ export class LineageRules {
     const fraction = parent && policy?.vacuumed?.snapshot === parent.id ? policy.vacuumed.fraction : 1;
     const shrunk = ({ name, bytes }: SizedItem): SizedItem => ({ name, bytes: Math.floor(fraction * bytes) });
     const renamed = parent && policy && renamedSince(parent.manifest, manifest);
-    const reported = new Set([...vanished.carried, ...vanished.uncarried].map(({ item }) => item));
-    const isExplained = (name: string): boolean =>
-      policy !== undefined &&
-      (policy.isDeleted(name) || isVanishedItem(name) || reported.has(name) || renamed?.has(name) === true);
+    const reported = new Set(vanished.names);
+    const isExplained = (name: string): boolean => {
+      if (policy === undefined) return false;
+      if (policy.isDeleted(name) || (policy.isRewritten(name) && manifest.items.has(name))) return true;
+      return isVanishedItem(name) || reported.has(name) || renamed?.has(name) === true;
+    };
     const measured = measureLoss(
       {
         items: parent?.manifest.items ?? new Map(),

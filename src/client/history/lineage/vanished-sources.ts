@@ -38,5 +38,16 @@ export async function readVanishedSources(
     ...[...databases, ...policy.otherDatabases].map(({ name }) => name),
   ]);
   const batch = toHex(systemRandom(4));
-  return { parent, protectedForFiles, known, unreadable, batch, isDatabase: (name) => names.has(name) };
+  const takenNames = new Set(
+    policy.vanished.filter(({ isNameTaken }) => isNameTaken).map(({ name }) => name),
+  );
+  return {
+    parent,
+    protectedForFiles,
+    known,
+    unreadable,
+    takenNames,
+    batch,
+    isDatabase: (name) => names.has(name),
+  };
 }

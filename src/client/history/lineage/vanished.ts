@@ -17,6 +17,8 @@ export interface VanishedFile extends SizedItem {
   readonly item: string;
   /** True if the device has had a file of its name since. A deletion of that one says nothing about this one. */
   readonly isNameTaken?: boolean | undefined;
+  /** True if a restore has brought a file of its name and size. It raises no alert until a backup has compared them. */
+  readonly mayBeBack?: boolean | undefined;
 }
 
 /** The files that a backup has found gone, each with the earlier snapshot that has it. */
@@ -24,6 +26,8 @@ export interface FoundVanished {
   readonly carried: readonly VanishedFile[];
   /** Those that the new snapshot cannot hold: damaged ones, and those under a key from before a reset. */
   readonly uncarried: readonly VanishedFile[];
+  /** The names of the parent's files that have lost content which is among these files. */
+  readonly names: readonly string[];
 }
 
 /** An item of an earlier snapshot. */
@@ -41,6 +45,8 @@ export interface VanishedSources {
   readonly known: readonly EarlierItem[];
   /** Those whose snapshot is in the storage, but does not open. */
   readonly unreadable: readonly VanishedFile[];
+  /** The names of the known files that have `isNameTaken`. */
+  readonly takenNames: ReadonlySet<string>;
   /** Names the files that this backup finds gone. */
   readonly batch: string;
   /** Tells whether an item is a database or the file of marks, whose loss is judged by its size. */
@@ -79,6 +85,12 @@ function absentFrom(next: Manifest, base: Base): EarlierItem[] {
     .map((stored) => ({ base, stored }));
 }
 
+/** Lists the items of an earlier snapshot that are empty in the new one. */
+const emptiedIn = (next: Manifest, base: Base): EarlierItem[] =>
+  [...base.manifest.items.values()]
+    .filter(({ name, bytes }) => bytes > 0 && next.items.get(name)?.bytes === 0)
+    .map((stored) => ({ base, stored }));
+
 /** Lists the parent's files that are shorter now. */
 export function shrunkIn(next: Manifest, { parent, isDatabase }: VanishedSources): EarlierItem[] {
   if (parent === undefined) return [];
@@ -98,9 +110,15 @@ export function chooseVanished(
   truncated: readonly EarlierItem[],
   isDeleted: (name: string) => boolean,
 ): EarlierItem[] {
-  const { parent, protectedForFiles, known, isDatabase } = sources;
+  const { parent, protectedForFiles, known, takenNames, isDatabase } = sources;
   const earlier = parent ? [parent, ...protectedForFiles] : protectedForFiles;
-  const candidates = [...earlier.flatMap((base) => absentFrom(next, base)), ...truncated, ...known];
+  const candidates = [
+    ...earlier.flatMap((base) => absentFrom(next, base)),
+    ...protectedForFiles.flatMap((base) => emptiedIn(next, base)),
+    ...truncated,
+    ...known,
+  ];
+  const wasKnown = new Set(known);
   // Items that are carried already come first, so that they keep their batch and their order.
   const isCarried = ({ stored }: EarlierItem): number => Number(isVanishedItem(stored.name));
   candidates.sort((a, b) => isCarried(b) - isCarried(a));
@@ -108,8 +126,11 @@ export function chooseVanished(
   for (const candidate of candidates) {
     const { base, stored } = candidate;
     const name = fileNameOf(stored.name);
-    const isNameTaken = isVanishedItem(stored.name) && parent?.manifest.items.has(name);
-    if (isDatabase(name) || isDeleted(stored.name) || (isDeleted(name) && !isNameTaken)) continue;
+    const isNameTaken = isVanishedItem(stored.name)
+      ? takenNames.has(name) || parent?.manifest.items.has(name)
+      : takenNames.has(name) && wasKnown.has(candidate);
+    const isGivenUp = isVanishedItem(stored.name) && isDeleted(stored.name);
+    if (isDatabase(name) || isGivenUp || (isDeleted(name) && !isNameTaken)) continue;
     const content = contentOf(base.manifest, stored);
     const live = next.items.get(name);
     if (live !== undefined && contentOf(next, live) === content) continue;

@@ -13,7 +13,7 @@ import { checkKeyForBackup, checkKeyIfTurnedOff } from '../key-check.ts';
 import type { Published } from '../lineage/descent.ts';
 import { parseMarks } from '../lineage/marks.ts';
 import { LineageRules } from '../lineage/rules.ts';
-import { isVanishedItem } from '../lineage/vanished.ts';
+import { fileNameOf } from '../lineage/vanished.ts';
 import { checkPrimitives } from '../primitives.ts';
 import type { Session, Setup } from '../session.ts';
 import type { BackedUp, BackupOptions, Item } from '../types.ts';
@@ -93,7 +93,7 @@ async function run(
       items = await collect(withFilesOfFolders(items, descent.lastCopies), !policy);
     items = withPending(items, descent.pending);
     session.advance('total', items.size - size);
-    session.droppedBytes = droppedBytes(atStart, reusable, items);
+    session.droppedBytes = droppedBytes(atStart, reusable, items, policy);
     const upload = new Upload(session, atStart, reusable);
     try {
       const uploaded = await upload.run(items, checkpoints, skipUnreadable, policy);
@@ -152,10 +152,14 @@ function droppedBytes(
   { inventory }: Catalogue,
   { base, sparse }: Reusable,
   items: ReadonlyMap<string, Item>,
+  policy: BackupPolicy | undefined,
 ): number {
+  // With a policy, any other absent item is carried as vanished.
+  const isDropped = (name: string): boolean =>
+    policy === undefined || policy.isDeleted(name) || policy.isDeleted(fileNameOf(name));
   let total = 0;
   for (const { name, bytes } of base?.items.values() ?? [])
-    if (!items.has(name) && !isVanishedItem(name)) total += bytes;
+    if (!items.has(name) && isDropped(name)) total += bytes;
   for (const pack of sparse) total += inventory.packs.get(pack) ?? 0;
   return total;
 }

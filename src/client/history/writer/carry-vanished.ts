@@ -1,12 +1,13 @@
 /** Adds the files that have vanished from the device to a new manifest. lineage/vanished.ts has the rules. */
 import { equalBytes } from '#protocol/base';
 import type { Keyring } from '../format/epoch.ts';
-import { chunksOf, type ItemChunk, isName, type Manifest } from '../format/manifest.ts';
+import { chunksOf, type ItemChunk, isName, type Manifest, type StoredItem } from '../format/manifest.ts';
 import {
   chooseVanished,
   type EarlierItem,
   type FoundVanished,
   fileNameOf,
+  isVanishedItem,
   shrunkIn,
   type VanishedFile,
   type VanishedSources,
@@ -33,21 +34,41 @@ async function beginsWith(
   return isPrefix;
 }
 
-/** Tells whether a file that has shrunk is the beginning of what it was. Otherwise the app has written it anew. */
-async function hasLostItsEnd(
+/** Tells whether an item is the beginning of a longer one. */
+async function isBeginningOf(
   session: Session,
   keys: Keyring,
-  next: Manifest,
+  manifest: Manifest,
+  short: StoredItem | undefined,
   { base, stored }: EarlierItem,
 ): Promise<boolean> {
-  const live = next.items.get(stored.name);
-  if (live?.inPlace !== stored.inPlace) return false;
+  if (short?.inPlace !== stored.inPlace || short.bytes >= stored.bytes) return false;
   const earlier = chunksOf(base.manifest, stored);
-  for (const chunk of chunksOf(next, live)) {
+  for (const chunk of chunksOf(manifest, short)) {
     const old: ItemChunk = earlier.next().value;
     if (!equalBytes(old.hash, chunk.hash) && !(await beginsWith(session, keys, old, chunk))) return false;
   }
   return true;
+}
+
+/**
+ * Leaves out the rest of a file that is carried whole already, as after a second cut.
+ * @param chosen with the carried items first
+ */
+async function withoutRests(
+  session: Session,
+  keys: Keyring,
+  chosen: readonly EarlierItem[],
+): Promise<EarlierItem[]> {
+  const carried = new Map<string, EarlierItem>();
+  const kept: EarlierItem[] = [];
+  for (const earlier of chosen) {
+    const { base, stored } = earlier;
+    const whole = carried.get(stored.name);
+    if (isVanishedItem(stored.name)) carried.set(fileNameOf(stored.name), earlier);
+    if (!whole || !(await isBeginningOf(session, keys, base.manifest, stored, whole))) kept.push(earlier);
+  }
+  return kept;
 }
 
 const describe = ({ base, stored }: EarlierItem): VanishedFile => ({
@@ -70,13 +91,14 @@ export async function carryVanished(
   for (const shrunk of shrunkIn(next, sources)) {
     const { name } = shrunk.stored;
     if (policy.isRewritten(name) || policy.isDeleted(name)) continue;
-    if (await hasLostItsEnd(session, keys, next, shrunk)) truncated.push(shrunk);
+    // A shorter file with another beginning was written anew by the app.
+    if (await isBeginningOf(session, keys, next, next.items.get(name), shrunk)) truncated.push(shrunk);
   }
   const chosen = chooseVanished(next, sources, truncated, (name) => policy.isDeleted(name));
 
   const carried: VanishedFile[] = [];
   const uncarried = sources.unreadable.filter(({ name, bytes }) => next.items.get(name)?.bytes !== bytes);
-  for (const earlier of chosen) {
+  for (const earlier of await withoutRests(session, keys, chosen)) {
     await policy.yieldToEventLoop();
     const { base, stored } = earlier;
     let name = vanishedItemFor(stored.name, sources.batch);
@@ -86,5 +108,5 @@ export async function carryVanished(
     const isCarried = isName(name) && (await builder.addCopy(name, base.manifest, stored));
     (isCarried ? carried : uncarried).push(describe(earlier));
   }
-  return { carried, uncarried };
+  return { carried, uncarried, names: chosen.map(({ stored }) => stored.name) };
 }

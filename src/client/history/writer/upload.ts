@@ -90,7 +90,7 @@ export class Upload {
 
   async #carryVanished(policy: BackupPolicy | undefined): Promise<FoundVanished> {
     const sources = this.#reusable.descent.vanished;
-    if (policy === undefined || sources === undefined) return { carried: [], uncarried: [] };
+    if (policy === undefined || sources === undefined) return { carried: [], uncarried: [], names: [] };
     return carryVanished(this.#session, this.#keys, this.#builder, sources, policy);
   }
 
