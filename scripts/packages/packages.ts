@@ -58,6 +58,7 @@ export const packages: readonly PackagePlan[] = [
       './history/server': 'src/client/platforms/backend/history/index.ts',
       './notices': 'src/client/platforms/backend/notices/index.ts',
       './react-native': 'src/client/platforms/react-native/index.ts',
+      './signer': 'src/client/platforms/backend/signer/index.ts',
       './testing': 'src/client/platforms/testing/index.ts',
     },
     files: [],
@@ -108,7 +109,7 @@ export async function restoreOnNewDevice(passcode: string) {
 | \`@holdfast/client/history/node\` | \`openBackups\`, \`sqliteDatabase\` and \`folderStorage\`, for Node and Electron |
 | \`@holdfast/client/react-native\` | both objects, with native cryptography and files |
 | \`@holdfast/client/history\` | \`serverStorage\`, and the types of \`Backups\` |
-| \`@holdfast/client/history/server\`, \`@holdfast/client/notices\` | your backend's part: the bucket's handler, and the fleet's webhook |
+| \`@holdfast/client/history/server\`, \`@holdfast/client/signer\`, \`@holdfast/client/notices\` | your backend's part: the bucket's handler, the signer of logins, and the fleet's webhook |
 | \`@holdfast/client/testing\` | \`MemoryFleet\`, a fleet in memory for your tests |
 
 The [API reference](api/README.md) is in this package. The manual begins at docs/integrate/sdk.md in the repository.`,

@@ -34,6 +34,7 @@ export type { Fork } from '#protocol/statements';
 export type { BundlePolicy, Check, CheckResult, Trusted, Verdict } from '#protocol/trust';
 export type { OwnerKey } from './account/actions/owner-keys.ts';
 export type { PreparedBackup } from './account/actions/prepare-backup.ts';
+export { printedKeyOf } from './account/actions/typed-key.ts';
 export type { AccountOverview } from './account/advanced-actions.ts';
 export { BackupAccount, openBackupAccount } from './account/backup-account.ts';
 export type {
@@ -48,6 +49,7 @@ export type {
   LostDeviceOptions,
   NewContactOptions,
   NewMethod,
+  NewPrintedKey,
   PrepareOptions,
   RotationOptions,
   TurnOnOptions,
@@ -108,6 +110,7 @@ export type {
   MethodSlot,
   PasscodeReading,
   RequestReading,
+  StorageReading,
 } from './vault/reading/reading.ts';
 export type {
   CallOptions,

@@ -10,10 +10,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import type { AccountStatus } from '../../src/backup/device/account/status.ts';
 import { generateKey, type LoginRequest, memoryTexts } from '../../src/client/index.ts';
+import { createSigner } from '../../src/client/platforms/backend/signer/index.ts';
 import { connect } from '../../src/client/platforms/node/index.ts';
 import { holdfast } from '../cli/holdfast.ts';
 import { Device } from '../cli/person.ts';
-import { importPage } from '../client/history/samples.ts';
 import { codeBlocks, readPage } from '../docs/pages.ts';
 import { PYTHON } from '../python.ts';
 import { TestFleet, waitingForAll, withTenant } from './fleet.ts';
@@ -217,8 +217,7 @@ it('an account is erased after the waiting time, and can start over', async () =
 
 it("a backend deletes an account with the manual's signers, by the SDK and by the CLI", async () => {
   const user = 'frank';
-  const { createSigner } = await importPage('login');
-  const signer = await createSigner(readFileSync(at('signer.pem'), 'utf8'), SIGNER.issuer, SIGNER.audience);
+  const signer = await createSigner({ pem: readFileSync(at('signer.pem'), 'utf8'), ...SIGNER });
   const profile = join(fleet.folder, 'profile.json');
   const login = ({ nonce }: LoginRequest) => signer.sign(user, nonce);
   const phone = await connect({ profile, login, storage: memoryTexts(), policy: { coolingOffSeconds: 3 } });

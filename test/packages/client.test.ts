@@ -27,6 +27,7 @@ import {
   firstVaultSample,
   historyDocument,
   lostDeviceDocument,
+  QUICKSTART,
   README_APP,
   vaultDocument,
 } from './readme.ts';
@@ -45,6 +46,7 @@ beforeAll(async () => {
   for (const name of ['@types/node', 'undici-types'])
     cpSync(join(types, name), join(project, 'node_modules', name), { recursive: true });
   writeFileSync(join(project, 'sample.ts'), firstSample());
+  writeFileSync(join(project, 'quickstart.mts'), QUICKSTART);
   writeFileSync(join(project, 'account.ts'), accountDocument());
   writeFileSync(join(project, 'vault-sample.ts'), firstVaultSample());
   writeFileSync(join(project, 'vault.ts'), vaultDocument());
@@ -218,6 +220,10 @@ describe('a program that uses the client package', () => {
     expect(readFileSync(join(project, 'new-phone/data/17.jpg'), 'utf8')).toBe('a cat');
   });
 
+  it('runs the quickstart on Node 22, with no server', async () => {
+    expect((await run(NODE_22, ['quickstart.mts'], { cwd: project })).stdout).toBe('Hello\n');
+  });
+
   it("the package's README has the same sample", () => {
     const readme = join(project, 'node_modules/@holdfast/client/README.md');
     expect(codeBlocks(readme, 'ts')).toEqual(codeBlocks('README.md', 'ts'));
@@ -230,7 +236,7 @@ describe('a program that uses the client package', () => {
     const { stdout } = await run(NODE_22, ['--input-type=module', '-e', program], { cwd: project });
     expect(stdout).toBe(
       'AccountManager BackupAccount HoldfastError LearnedFleet Secret Vault connect generateKey groupChanges isRetryable ' +
-        'jsonAuthenticators loadFleetKeys memoryTexts memoryTrustStore nextReminder openBackupAccount parseResetOrder false\n',
+        'jsonAuthenticators loadFleetKeys memoryTexts memoryTrustStore nextReminder openBackupAccount parseResetOrder printedKeyOf false\n',
     );
   });
 
@@ -359,7 +365,7 @@ describe('the client package, bundled for a page,', () => {
 
   it.each([
     [97, 'with `connect`', ['connect', 'generateKey']],
-    [126, 'with `openBackupAccount`', ['openBackupAccount']],
+    [142, 'with `openBackupAccount`', ['openBackupAccount']],
   ])('is at most %i KB %s, and has no WebAssembly', async (limit, _, names) => {
     const { bytes, text } = await bundled(used(names));
     expect(bytes / 1024).toBeLessThan(limit);

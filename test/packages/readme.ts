@@ -4,12 +4,14 @@
  */
 import { codeBlocks } from '../docs/pages.ts';
 
-const [FIRST_OF_ACCOUNT = '', ...TASKS_OF_ACCOUNT] = ['sdk', 'account-details'].flatMap((page) =>
+const [FIRST_OF_QUICKSTART = '', ...TASKS_OF_ACCOUNT] = ['sdk', 'account-details'].flatMap((page) =>
   codeBlocks(`docs/integrate/${page}.md`, 'ts'),
 );
+export const QUICKSTART = FIRST_OF_QUICKSTART;
+const [FIRST_OF_ACCOUNT = ''] = codeBlocks('docs/integrate/passcode.md', 'ts');
 const [FIRST = '', ...TASKS] = codeBlocks('docs/integrate/vault.md', 'ts');
 
-/** The first sample of sdk.md, for the person that the environment names. */
+/** The sample of passcode.md, for the person that the environment names. */
 export const firstSample = (): string => FIRST_OF_ACCOUNT.replace("'alice'", "String(process.env['NAME'])");
 
 /** What the README's sample leaves to the app. Its storage is the folder `cloud`. */

@@ -5,10 +5,11 @@ import type { Overview } from '../vault/reading/overview.ts';
 import type { AccountReading } from '../vault/reading/reading.ts';
 import type { CallOptions, MoveOptions } from '../vault/results.ts';
 import type { Vault } from '../vault/vault.ts';
+import { withdrawReset } from './actions/by-source.ts';
 import { dropCancelKey } from './actions/cancel-key.ts';
 import { openSealedKey } from './actions/check-passcode.ts';
 import { addContact, listContacts, removeContact } from './actions/contacts.ts';
-import { requireCurrentKey } from './actions/guards.ts';
+import { requireCurrentKey, requireFleet } from './actions/guards.ts';
 import { noteEarlyReport } from './actions/loss-report.ts';
 import {
   describeKey,
@@ -18,13 +19,13 @@ import {
   type OwnerKey,
   resumeChanges,
 } from './actions/owner-keys.ts';
-import { withdrawReset } from './actions/reset.ts';
 import { resetClaim } from './actions/reset-order.ts';
 import { readSecrets, setSecret } from './actions/secrets.ts';
 import { requestDeletion } from './actions/turn-off.ts';
+import type { ActionContext } from './context.ts';
 import type { KeyList } from './device/key-list.ts';
 import type { ConfirmOptions, ContactChangeOptions, DeletionOptions, NewContactOptions } from './options.ts';
-import { type ActionContext, refresh } from './refresh.ts';
+import { fleetIn, refreshFleet } from './refresh.ts';
 import type { ActionResult } from './results.ts';
 import { type AccountRunner, betweenReadings } from './runner.ts';
 
@@ -50,7 +51,7 @@ export abstract class AdvancedActions {
   overview({ signal }: CallOptions = {}): Promise<AccountOverview> {
     return this.#runner.inTurn(async (device) => {
       const found: Overview[] = [];
-      const { vault } = await refresh(device, {
+      const { vault } = await refreshFleet(device, {
         signal,
         isThorough: true,
         onOverview: (one) => found.push(one),
@@ -77,7 +78,7 @@ export abstract class AdvancedActions {
    * const listed = await account.contacts();
    */
   contacts({ signal }: CallOptions = {}): Promise<ActionResult> {
-    return this.#runner.act(['contacts'], signal, listContacts);
+    return this.#runner.act(['contacts'], signal, (context) => listContacts(requireFleet(context)));
   }
 
   /**
@@ -91,7 +92,9 @@ export abstract class AdvancedActions {
   addContact(name: string, options: NewContactOptions): Promise<ActionResult> {
     const { signal, ...callIdentity } = options;
     return this.#runner.runGuarded(['addMethod', name, callIdentity], signal, (device, requirePerson) =>
-      betweenReadings(device, signal, (context) => addContact(context, name, options, requirePerson)),
+      betweenReadings(device, signal, (context) =>
+        addContact(requireFleet(context), name, options, requirePerson),
+      ),
     );
   }
 
@@ -106,7 +109,9 @@ export abstract class AdvancedActions {
   removeContact(name: string, options: ContactChangeOptions = {}): Promise<ActionResult> {
     const { signal, ...callIdentity } = options;
     return this.#runner.runGuarded(['removeMethod', name, callIdentity], signal, (device, requirePerson) =>
-      betweenReadings(device, signal, (context) => removeContact(context, name, options, requirePerson)),
+      betweenReadings(device, signal, (context) =>
+        removeContact(requireFleet(context), name, options, requirePerson),
+      ),
     );
   }
 
@@ -117,7 +122,7 @@ export abstract class AdvancedActions {
    * const read = await account.secrets();
    */
   secrets({ signal }: CallOptions = {}): Promise<ActionResult> {
-    return this.#runner.act(['secrets'], signal, readSecrets);
+    return this.#runner.act(['secrets'], signal, (context) => readSecrets(requireFleet(context)));
   }
 
   /**
@@ -130,7 +135,7 @@ export abstract class AdvancedActions {
    */
   setSecret(name: string, value: Uint8Array | null, options: ConfirmOptions = {}): Promise<ActionResult> {
     return this.#runner.act(['set secret', name, value, options.accept], options.signal, (context) =>
-      setSecret(context, name, value, options),
+      setSecret(requireFleet(context), name, value, options),
     );
   }
 
@@ -145,7 +150,10 @@ export abstract class AdvancedActions {
   move({ endSuperseded, signal }: Omit<MoveOptions, 'beforeDeletion'> = {}): Promise<ActionResult> {
     const move = async (context: ActionContext): Promise<ActionResult> => {
       await dropCancelKey(context.device);
-      const moved = await context.vault.move(requireCurrentKey(context), { endSuperseded, signal });
+      const moved = await requireFleet(context).vault.move(requireCurrentKey(context), {
+        endSuperseded,
+        signal,
+      });
       context.device.session.disconnect();
       return { kind: 'done', moved, message: 'Your key is on the newest servers.' };
     };
@@ -168,7 +176,7 @@ export abstract class AdvancedActions {
     return this.#runner.act(
       ['request deletion', options.accept, !options.resetOrder],
       options.signal,
-      (context) => requestDeletion(context, options),
+      (context) => requestDeletion(fleetIn(context), options),
     );
   }
 
@@ -229,7 +237,7 @@ export abstract class AdvancedActions {
    */
   openSealedKey(passcode: string, { signal }: CallOptions = {}): Promise<ActionResult> {
     return this.#runner.act(['open sealed key', passcode], signal, async (context) =>
-      (await openSealedKey(context, passcode))
+      (await openSealedKey(requireFleet(context), passcode))
         ? { kind: 'done', message: 'The saved key is open.' }
         : { kind: 'wrong', message: 'This passcode opens no key that is saved on this device.' },
     );
@@ -267,6 +275,18 @@ export abstract class AdvancedActions {
   async ownerKeys(): Promise<readonly OwnerKey[]> {
     const keys = (await this.#runner.load()).requireKeys();
     return keys.filter(({ isClaim }) => !isClaim).map(describeKey);
+  }
+
+  /**
+   * Returns the lower-level `Vault`, for example to open a history. Call `refresh` after you change the account
+   * through it.
+   * @returns the vault. Call this again for each task, because the account may move to another fleet.
+   * @throws as `connect`
+   * @example
+   * const { safetyNumber } = await account.vault();
+   */
+  async vault({ signal }: CallOptions = {}): Promise<Vault> {
+    return (await this.#runner.peek()).session.vault(signal);
   }
 
   /** @internal Adds the keys that the CLI has kept in an earlier format. */

@@ -2,26 +2,20 @@
  * Provides `BackupAccount`, which manages one person's backup key on one device: one state to show, and a few
  * actions.
  */
-import { fail, systemClock, systemRandom } from '#protocol/base';
+import { systemClock, systemRandom } from '#protocol/base';
 import { generateRecoveryCode } from '#protocol/client';
 import { connect } from '../vault/connect.ts';
 import type { CallOptions, ResetHandleOptions } from '../vault/results.ts';
-import { requireRequestGlobals } from '../vault/transport/platform-fetch.ts';
-import type { Vault } from '../vault/vault.ts';
-import { cancelPendingChanges } from './actions/cancel.ts';
-import { checkPasscode, explainUnchecked } from './actions/check-passcode.ts';
+import { generateKey } from '../vault/vault.ts';
+import * as actions from './actions/by-source.ts';
+import { explainUnchecked } from './actions/check-passcode.ts';
 import { dismiss } from './actions/dismiss.ts';
-import { finishReset } from './actions/finish-reset.ts';
-import { noteReport } from './actions/loss-report.ts';
-import { addMethod, methodKindOf, removeMethod, setMethod } from './actions/methods.ts';
 import { keysForRestore, type PreparedBackup, prepareBackup } from './actions/prepare-backup.ts';
-import { requestReset } from './actions/reset.ts';
-import { finishRotation, reportLostDevice } from './actions/rotate.ts';
 import { signOut } from './actions/sign-out.ts';
-import { turnOff } from './actions/turn-off.ts';
-import { turnOn } from './actions/turn-on.ts';
-import { keepTypedKey, requireUnlockMethod, unlock } from './actions/unlock.ts';
+import { printedKeyOf } from './actions/typed-key.ts';
+import { requireUnlockMethod } from './actions/unlock.ts';
 import { AdvancedActions } from './advanced-actions.ts';
+import { checkOptions } from './check-options.ts';
 import type {
   BackupAccountOptions,
   ConfirmOptions,
@@ -29,6 +23,7 @@ import type {
   FinishResetOptions,
   FirstMethod,
   LostDeviceOptions,
+  NewPrintedKey,
   PrepareOptions,
   RotationOptions,
   TurnOnOptions,
@@ -42,7 +37,7 @@ import type { AccountState } from './state/types.ts';
 
 /**
  * Opens the account of the person who is signed in. It does nothing until the first call or subscription.
- * @param options the profile, the person's id and the login. Outside Node and browsers also `storage` and `keyStore`.
+ * @param options the person's id; and `remote`, or a fleet's `profile` and `login`, or all three. Outside Node and browsers also `storage` and `keyStore`.
  * @returns the account; keep it while this person is signed in
  * @throws `configuration` without a `userId`
  * @group Start here
@@ -73,14 +68,16 @@ export class BackupAccount extends AdvancedActions {
 
   /** @internal Applications call `openBackupAccount`. */
   constructor(options: BackupAccountOptions, platform: () => Promise<AccountPlatform>) {
-    if (typeof options?.userId !== 'string' || options.userId === '')
-      fail('configuration', 'pass "userId": a string that names the person who is signed in');
-    if (![undefined, 'backup-key', 'owner-key', 'cancel-key'].includes(options.keep))
-      fail('configuration', 'keep: expected "backup-key", "owner-key" or "cancel-key"');
-    requireRequestGlobals();
+    checkOptions(options);
     const { clock = systemClock, verifyPerson } = options;
-    const open = async (): Promise<AccountSession> => AccountSession.open(options, await platform());
-    const runner = new AccountRunner(open, clock, new PersonCheck(verifyPerson, clock), options.userId);
+    const open = async (): Promise<AccountSession> =>
+      AccountSession.open(options, await platform(), runner.backups);
+    const runner: AccountRunner = new AccountRunner(
+      open,
+      clock,
+      new PersonCheck(verifyPerson, clock),
+      options,
+    );
     super(runner);
     this.#runner = runner;
   }
@@ -168,21 +165,43 @@ export class BackupAccount extends AdvancedActions {
   }
 
   /**
+   * Makes a key to show, for an account without a fleet. Nothing uses it until you pass it to `turnOn`, `finishReset`
+   * or `reportLostDevice`, so let the person write it down and type it back first.
+   * @returns two lines of six groups
+   * @example
+   * const printedKey = account.newPrintedKey();
+   */
+  newPrintedKey(): string {
+    return printedKeyOf(generateKey());
+  }
+
+  /**
    * Turns backups on with a new key. It calls `verifyPerson`, if the app has that option.
-   * @param method a passcode, best with a recovery code; or only a recovery code or a passkey, and then the account has no passcode to remember
+   * @param method a passcode, best with a recovery code; or only a recovery code or a passkey, and then the account has no passcode to remember. Without a fleet, a printed key.
    * @returns `done`; `refused` for a weak passcode; `state-changed` if another device was faster
    * @example
    * const { message } = await account.turnOn({ passcode: typed, recoveryCode: account.newRecoveryCode() });
    */
-  turnOn(method: FirstMethod, options: TurnOnOptions = {}): Promise<ActionResult> {
-    return this.#runner.setUp(['turnOn', method, options.key], options.signal, (context, verifier) =>
-      turnOn(context, method, options, verifier),
-    );
+  turnOn(method: FirstMethod | NewPrintedKey, options: TurnOnOptions = {}): Promise<ActionResult> {
+    return this.#setUp('turnOn', method, options);
+  }
+
+  #setUp(
+    action: 'turnOn' | 'finishReset',
+    method: FirstMethod | NewPrintedKey,
+    options: FinishResetOptions,
+  ): Promise<ActionResult> {
+    const { signal, ...callIdentity } = options;
+    return this.#runner
+      .setUp([action, method, callIdentity], signal, (context, verifier) =>
+        actions.setUp(action, context, method, options, verifier),
+      )
+      .then((result) => actions.adviseToKeep(method, result));
   }
 
   /**
    * Gets the key onto this device, and cancels all pending changes. Only a passcode uses a guess, and the right one
-   * restores all guesses.
+   * restores all guesses. On a device that has another key or data, it calls `verifyPerson` unless a fleet confirms the key.
    * @param method the recovery method or printed key that the person has
    * @returns `done` with the number of cancelled requests; `wrong`, `wait`, `locked`, `refused` or `earlier-key`
    * @example
@@ -190,12 +209,10 @@ export class BackupAccount extends AdvancedActions {
    */
   async unlock(method: UnlockInput, { signal }: CallOptions = {}): Promise<ActionResult> {
     requireUnlockMethod(method);
-    const result = await this.#runner.run(['unlock', method], signal, async (device) => {
-      await keepTypedKey(device, method, this.#runner.person);
-      return betweenReadings(device, signal, (context) => unlock(context, method));
-    });
-    if (result.kind === 'done') this.#runner.person.noteProof('unlock');
-    return result;
+    const kept = { signal, person: this.#runner.person, recovered: new Map() };
+    return this.#runner.runVerifying(['switchKey', method], signal, (device, verifier) =>
+      actions.unlock(device, method, { ...kept, verifier }),
+    );
   }
 
   /**
@@ -207,7 +224,7 @@ export class BackupAccount extends AdvancedActions {
    */
   async checkPasscode(passcode: string, { signal }: CallOptions = {}): Promise<ActionResult> {
     const result = await this.#runner.act(['check passcode', passcode], signal, (context) =>
-      checkPasscode(context, passcode),
+      actions.checkPasscode(context, passcode),
     );
     if (result.kind === 'done') this.#runner.person.noteProof('check');
     return explainUnchecked(result);
@@ -216,15 +233,21 @@ export class BackupAccount extends AdvancedActions {
   /**
    * Sets a new passcode, also in place of a forgotten or locked one, or in an account that has none.
    * @param passcode at least 6 digits, or 8 characters
-   * @returns `done`; `refused` for a weak one
+   * @returns `done`; `refused` for a weak one, and without a fleet; `confirm` if a newly added fleet has another key
    * @example
    * await account.changePasscode(typed);
    */
-  changePasscode(passcode: string, { signal }: CallOptions = {}): Promise<ActionResult> {
-    return this.#runner.runGuarded(['changePasscode', passcode], signal, async (device, requirePerson) => {
-      requirePerson();
-      return betweenReadings(device, signal, (context) => setMethod(context, { passcode }));
-    });
+  changePasscode(passcode: string, { accept, signal }: ConfirmOptions = {}): Promise<ActionResult> {
+    return this.#runner.runGuarded(
+      ['changePasscode', passcode, accept],
+      signal,
+      async (device, requirePerson) => {
+        requirePerson();
+        return betweenReadings(device, signal, (context) =>
+          actions.changePasscode(context, passcode, { accept }),
+        );
+      },
+    );
   }
 
   /**
@@ -240,7 +263,7 @@ export class BackupAccount extends AdvancedActions {
       options.signal,
       (device, requirePerson) =>
         betweenReadings(device, options.signal, (context) =>
-          addMethod(context, method, options, requirePerson),
+          actions.addMethod(context, method, options, requirePerson),
         ),
     );
   }
@@ -256,7 +279,7 @@ export class BackupAccount extends AdvancedActions {
   removeMethod(id: string, { signal }: CallOptions = {}): Promise<ActionResult> {
     return this.#runner.runGuarded(['removeMethod', id], signal, async (device, requirePerson) => {
       requirePerson();
-      return betweenReadings(device, signal, (context) => removeMethod(context, id));
+      return betweenReadings(device, signal, (context) => actions.removeMethod(context, id));
     });
   }
 
@@ -267,19 +290,21 @@ export class BackupAccount extends AdvancedActions {
    * await account.cancelPendingChanges();
    */
   cancelPendingChanges({ signal }: CallOptions = {}): Promise<ActionResult> {
-    return this.#runner.act(['cancel'], signal, cancelPendingChanges);
+    return this.#runner.act(['cancel'], signal, actions.cancelPendingChanges);
   }
 
   /**
    * Requests a reset, for a person who can open nothing any more. It deletes nothing, and any device with the key can
-   * cancel it during the waiting time.
+   * cancel it during the waiting time. Without a fleet there is no waiting time, and no handle.
    * @param options the handle of another device's request, to continue that one here
    * @returns `done` with the handle. Offer it to the person wherever the device may lose its storage, as Safari does.
    * @example
    * await account.requestReset();
    */
   requestReset({ handle, signal }: ResetHandleOptions = {}): Promise<ActionResult> {
-    return this.#runner.act(['request reset', handle], signal, (context) => requestReset(context, handle));
+    return this.#runner.act(['request reset', handle], signal, (context) =>
+      actions.requestReset(context, handle),
+    );
   }
 
   /**
@@ -290,37 +315,27 @@ export class BackupAccount extends AdvancedActions {
    * @example
    * await account.finishReset({ passcode: typed }, { accept: ['backups'] });
    */
-  finishReset(method: FirstMethod, options: FinishResetOptions = {}): Promise<ActionResult> {
-    const { signal, ...callIdentity } = options;
-    return this.#runner.setUp(['finishReset', method, callIdentity], signal, (context, verifier) =>
-      finishReset(context, method, options, verifier),
-    );
+  finishReset(method: FirstMethod | NewPrintedKey, options: FinishResetOptions = {}): Promise<ActionResult> {
+    return this.#setUp('finishReset', method, options);
   }
 
   /**
    * Replaces the key, so that a lost device neither reads new backups nor controls the account. End that device's login
-   * first. Earlier backups still open. All other recovery methods end, so every account needs a passcode for this.
-   * @param newPasscode one that the account has never had
+   * first. Earlier backups still open. All other recovery methods end.
+   * @param next a passcode that the account has never had. If `state.source` is `storage`, a new printed key instead.
    * @param options a new recovery code, which you should always pass
    * @returns `done` with the methods that ended; `refused` for a weak or an old passcode; `confirm`. After `unavailable`,
    *   backups pause until the alert `unfinished-rotation` is resolved.
    * @example
    * await account.reportLostDevice(typed, { recoveryCode: account.newRecoveryCode() });
    */
-  reportLostDevice(newPasscode: string, options: LostDeviceOptions = {}): Promise<ActionResult> {
+  reportLostDevice(next: string | NewPrintedKey, options: LostDeviceOptions = {}): Promise<ActionResult> {
     const { accept, recoveryCode, signal } = options;
-    return this.#runner.runGuarded(
-      ['reportLostDevice', newPasscode, accept, recoveryCode],
-      signal,
-      async (device, requirePerson) => {
-        if (recoveryCode !== undefined) methodKindOf({ recoveryCode });
-        requirePerson();
-        const noted = await noteReport(device);
-        return betweenReadings(device, signal, (context) =>
-          reportLostDevice(context, newPasscode, options, noted),
-        );
-      },
-    );
+    return this.#runner
+      .runGuarded(['reportLostDevice', next, accept, recoveryCode], signal, (device, requirePerson) =>
+        actions.reportLostDevice(device, next, options, requirePerson),
+      )
+      .then((result) => actions.adviseToKeep(next, result));
   }
 
   /**
@@ -332,12 +347,12 @@ export class BackupAccount extends AdvancedActions {
    */
   finishRotation(passcode: string, options: RotationOptions = {}): Promise<ActionResult> {
     return this.#runner.act(['finish rotation', passcode, options.accept], options.signal, (context) =>
-      finishRotation(context, passcode, options),
+      actions.finishRotation(context, passcode, options),
     );
   }
 
   /**
-   * Turns backups off on all devices: it deletes the key from the fleet. Devices that have it still open the backups.
+   * Turns backups off on all devices: it deletes the key from the fleet, or marks it in the storage. Devices that have it still open the backups.
    * @returns `confirm` first; then `done`
    * @example
    * await account.turnOff({ accept: ['backups'] });
@@ -345,7 +360,9 @@ export class BackupAccount extends AdvancedActions {
   turnOff(options: ConfirmOptions = {}): Promise<ActionResult> {
     return this.#runner
       .runGuarded(['turnOff', options.accept], options.signal, (device, requirePerson) =>
-        betweenReadings(device, options.signal, (context) => turnOff(context, options, requirePerson)),
+        betweenReadings(device, options.signal, (context) =>
+          actions.turnOff(context, options, requirePerson),
+        ),
       )
       .then((result) => this.#runner.backups.afterTurnOff(result));
   }
@@ -378,17 +395,5 @@ export class BackupAccount extends AdvancedActions {
       this.#runner.end();
       return result;
     });
-  }
-
-  /**
-   * Returns the lower-level `Vault`, for example to open a history. Call `refresh` after you change the account
-   * through it.
-   * @returns the vault. Call this again for each task, because the account may move to another fleet.
-   * @throws as `connect`
-   * @example
-   * const { safetyNumber } = await account.vault();
-   */
-  async vault({ signal }: CallOptions = {}): Promise<Vault> {
-    return (await this.#runner.peek()).session.vault(signal);
   }
 }

@@ -1,6 +1,7 @@
 /** Lets the open `Backups` objects of an account take part in signing out, and in turning backups off. */
 
 import { baseNameOf } from '../history/format/manifest.ts';
+import type { HistoryStorage } from '../history/storage/storage.ts';
 import type { Device } from './device/device.ts';
 import type { ConfirmOptions } from './options.ts';
 import type { ActionResult } from './results.ts';
@@ -8,6 +9,8 @@ import type { ActionResult } from './results.ts';
 /** The part of a `Backups` object that the account uses. */
 export interface OpenFolder {
   readonly path: string;
+  readonly remote: HistoryStorage;
+  hasData(): Promise<boolean>;
   /** @returns a `confirm` result for the person, if data would be left without a backup */
   beforeSignOut(options: ConfirmOptions): Promise<ActionResult | undefined>;
   afterTurnOff(): Promise<void>;
@@ -28,6 +31,17 @@ export class OpenBackups {
 
   constructor(account: DeviceAccess) {
     this.#account = account;
+  }
+
+  /** The storage of the newest `Backups` object. */
+  get remote(): HistoryStorage | undefined {
+    return [...this.all].pop()?.remote;
+  }
+
+  /** Tells whether any folder has data. One that cannot be read may have some. */
+  async hasData(): Promise<boolean> {
+    for (const folder of this.#newest) if (await folder.hasData().catch(() => true)) return true;
+    return false;
   }
 
   /**

@@ -1,6 +1,7 @@
 /** Defines the options and arguments that an app passes to a `BackupAccount`. */
 import type { Secret } from '#protocol/base';
 import type { ResetOrder } from '#protocol/registration';
+import type { HistoryStorage } from '../history/storage/storage.ts';
 import type { ContactRules } from '../vault/changes/contacts.ts';
 import type { ConnectOptions } from '../vault/connect.ts';
 import type { TextStorage } from '../vault/device-state/versioned-json.ts';
@@ -10,7 +11,21 @@ import type { Loss } from './results.ts';
 
 /** Options of `openBackupAccount`. */
 export interface BackupAccountOptions
-  extends Omit<ConnectOptions, 'stores' | 'fleet' | 'keptKeys' | 'signal'> {
+  extends Omit<ConnectOptions, 'profile' | 'login' | 'stores' | 'fleet' | 'keptKeys' | 'signal'> {
+  /** Which fleet to trust: a JSON string or a parsed object. On Node also the path of its file. Without a fleet, leave it out. */
+  readonly profile?: ConnectOptions['profile'];
+  /** Returns the token of your app's login for the fleet, a JWT. Pass it together with `profile`. */
+  readonly login?: ConnectOptions['login'];
+  /**
+   * Where the backups are, such as `serverStorage({ url, headers })`. With it, the account needs no fleet. Keep passing it
+   * after you have added one.
+   */
+  readonly remote?: HistoryStorage;
+  /**
+   * In Node: the folder for all of this device's state, including its keys. It must never be copied to another device.
+   * Without a profile it is required, unless you pass `keyStore` and `storage`.
+   */
+  readonly stateFolder?: string;
   /** Your app's id of the person who is signed in. The device keeps keys under it, and finds them without a network. */
   readonly userId: string;
   /**
@@ -32,8 +47,8 @@ export interface BackupAccountOptions
   /**
    * Verifies that the owner holds the device, by its screen lock or a fresh sign-in, and returns true only then.
    * The actions of `GuardedAction` call it, unless this object was unlocked or set up in the last five minutes.
-   * Without it, `turnOn` and `finishReset` do not ask, `restore` and `openBackup` need an unlock, and the others
-   * throw `configuration`.
+   * Without it, `turnOn` and `finishReset` do not ask, `restore` and `openBackup` need an unlock, `switchKey` is
+   * refused on a device that has a key, and the others throw `configuration`.
    */
   readonly verifyPerson?: (request: { readonly action: GuardedAction }) => boolean | Promise<boolean>;
   /**
@@ -42,16 +57,18 @@ export interface BackupAccountOptions
    */
   readonly about?: readonly string[];
   /** Your domain, and the person's name. Adding a passkey needs them. */
-  readonly passkeys?: Pick<NewPasskey, 'relyingParty' | 'user' | 'origins' | 'authenticators'>;
+  readonly passkeys?: Pick<NewPasskey, 'relyingParty' | 'user' | 'origins' | 'authenticators'> | undefined;
 }
 
 /**
  * An action that needs a verified person. `deleteBackups` stands for `Backups.erase`, and for any answer to an
  * alert that discards data. `restore` includes the answers that restore, and `openBackup` is `Backups.open`.
+ * `switchKey` is an `unlock` with another key than the device's, unless a fleet confirms that key.
  */
 export type GuardedAction =
   | 'turnOn'
   | 'finishReset'
+  | 'switchKey'
   | 'restore'
   | 'openBackup'
   | 'changePasscode'
@@ -75,12 +92,20 @@ export type NewMethod = { readonly passcode: string } | ExtraMethod;
 /** The first recovery methods of a new key. A passcode together with a recovery code is recommended. */
 export type FirstMethod = NewMethod | { readonly passcode: string; readonly recoveryCode: string };
 
+/** A new key that the person keeps on paper. An account without a fleet begins with one. */
+export interface NewPrintedKey {
+  /** A key from `newPrintedKey`, as the person has typed it back. */
+  readonly printedKey: string;
+  /** The person's name for a new passkey, which then opens the key too. */
+  readonly passkeyName?: string | undefined;
+}
+
 /** A recovery method or printed key with which a person unlocks. */
 export type UnlockMethod =
   | { readonly passcode: string }
   | { readonly recoveryCode: string }
   | { readonly passkey: true }
-  /** The key from `exportKey`, typed or scanned. Spaces and dashes do not matter. */
+  /** The printed key, or the 64 digits from `exportKey`, typed or scanned. Spaces and dashes do not matter. */
   | { readonly key: string }
   /** The codes of recovery contacts. The first call begins a waiting time. */
   | { readonly contactCodes: readonly string[] };

@@ -41,6 +41,8 @@ export type RequirePerson = (action?: GuardedAction) => void;
 export interface PersonVerifier {
   /** Call it before a setup changes an account that works. */
   readonly requireOwner: () => void;
+  /** Call it before a device that has a key takes another. */
+  readonly requirePerson: () => void;
   /** Call it before a new key is made. It requires nothing in an app without `verifyPerson`. */
   readonly requirePersonIfAble: () => void;
   /** Call it once the person has chosen the account's first recovery method, or has proved that they know it. */
@@ -137,15 +139,16 @@ export class PersonCheck {
     }
   }
 
-  /** Runs a setup like `guardIfAble`. */
+  /** Runs a setup or an unlock like `guardIfAble`. */
   guardSetup(
-    action: 'turnOn' | 'finishReset',
+    action: 'turnOn' | 'finishReset' | 'switchKey',
     signal: AbortSignal | undefined,
     attempt: (verifier: PersonVerifier) => Promise<ActionResult>,
   ): Promise<ActionResult> {
     return this.guardIfAble(action, signal, (requirePerson) =>
       attempt({
         requireOwner: () => requirePerson('changePasscode'),
+        requirePerson: () => requirePerson(),
         requirePersonIfAble: () => {
           if (this.#verifyPerson !== undefined) requirePerson();
         },

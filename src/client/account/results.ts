@@ -145,6 +145,24 @@ export const NEEDS_UNLOCK: Refusal = {
   message: 'Unlock your backups first.',
 };
 
+export const NEEDS_FLEET: Refusal = {
+  kind: 'refused',
+  reason: 'needs-fleet',
+  message: 'This version of the app cannot do that. It works with your printed key and passkeys.',
+};
+
+export const NEEDS_PASSCODE: Refusal = {
+  kind: 'refused',
+  reason: 'needs-passcode',
+  message: 'Choose a passcode first.',
+};
+
+export const NEEDS_PRINTED_KEY: Refusal = {
+  kind: 'refused',
+  reason: 'needs-printed-key',
+  message: 'Make a new printed key for this, and write it down.',
+};
+
 export const waitUntil = (untilMs: number): ActionResult & { kind: 'wait' } => ({
   kind: 'wait',
   untilMs: Math.ceil(untilMs),

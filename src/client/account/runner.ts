@@ -2,11 +2,12 @@
 import { fail, Secret } from '#protocol/base';
 import { once } from '../vault/call-queue.ts';
 import { isRemoteFault } from '../vault/transport/retryable.ts';
+import type { ActionContext } from './context.ts';
 import { Device } from './device/device.ts';
 import { OpenBackups } from './open-backups.ts';
-import type { GuardedAction } from './options.ts';
+import type { BackupAccountOptions, GuardedAction } from './options.ts';
 import type { PersonCheck, PersonVerifier, RequirePerson } from './person-check.ts';
-import { type ActionContext, noteFailure, refresh } from './refresh.ts';
+import { noteFailure, refresh } from './refresh.ts';
 import { type ActionResult, EarlyResult, isForDeveloper, problemOf, resultOf } from './results.ts';
 import type { AccountSession } from './session.ts';
 import { accountState } from './state/account-state.ts';
@@ -46,13 +47,22 @@ export class AccountRunner {
   readonly clock: () => number;
   readonly person: PersonCheck;
   readonly userId: string;
+  readonly remote: BackupAccountOptions['remote'];
+  readonly stateFolder: string | undefined;
   readonly backups: OpenBackups = new OpenBackups(this);
   readonly #open: () => Promise<AccountSession>;
   #lastCall: { readonly text: string; readonly name: string } | undefined;
   #session: Promise<AccountSession> | undefined;
 
-  constructor(open: () => Promise<AccountSession>, clock: () => number, person: PersonCheck, userId: string) {
-    this.userId = userId;
+  constructor(
+    open: () => Promise<AccountSession>,
+    clock: () => number,
+    person: PersonCheck,
+    options: BackupAccountOptions,
+  ) {
+    this.userId = options.userId;
+    this.remote = options.remote;
+    this.stateFolder = options.stateFolder;
     this.person = person;
     this.#open = open;
     this.clock = clock;
@@ -86,17 +96,18 @@ export class AccountRunner {
 
   /**
    * Refreshes the account in the call queue, and returns the device afterwards.
+   * @param when `for backup` is `always` if only the storage can show that the key has ended, and otherwise `if due`
    * @param then runs after the refresh, before any other call
    */
   refresh(
     signal: AbortSignal | undefined,
-    when: 'always' | 'if due' | 'unless failed' | 'never',
+    when: 'always' | 'for backup' | 'if due' | 'unless failed' | 'never',
     then?: (device: Device) => Promise<void>,
   ): Promise<Device> {
     const work = async (device: Device): Promise<Device> => {
       const { clock, problem } = device.session;
-      const isDue = device.isRefreshDue && (when === 'if due' || (when === 'unless failed' && !problem));
-      if (when === 'always' || isDue)
+      const isDue = device.isRefreshDue && when !== 'never' && (when !== 'unless failed' || !problem);
+      if (when === 'always' || isDue || (when === 'for backup' && device.followsStorage))
         await refresh(device, { signal, mayKeepKeys: true }).catch(unlessForDeveloper);
       else if (clock() - (device.notes.seenMs ?? 0) > CLOCK_NOTE_MS) await device.note({ seenMs: clock() });
       await then?.(device);
@@ -147,11 +158,19 @@ export class AccountRunner {
     signal: AbortSignal | undefined,
     action: (context: ActionContext, verifier: PersonVerifier) => Promise<ActionResult>,
   ): Promise<ActionResult> {
+    return this.runVerifying(callIdentity, signal, (device, verifier) =>
+      betweenReadings(device, signal, (context) => action(context, verifier)),
+    );
+  }
+
+  /** Runs a call like `run`, and verifies the person if the call asks for that. */
+  runVerifying(
+    callIdentity: readonly ['turnOn' | 'finishReset' | 'switchKey', ...unknown[]],
+    signal: AbortSignal | undefined,
+    work: (device: Device, verifier: PersonVerifier) => Promise<ActionResult>,
+  ): Promise<ActionResult> {
     const attempt = (verifier: PersonVerifier): Promise<ActionResult> =>
-      this.#attempt(
-        (device) => betweenReadings(device, signal, (context) => action(context, verifier)),
-        signal,
-      );
+      this.#attempt((device) => work(device, verifier), signal);
     return this.#merged(callIdentity, signal, () => this.person.guardSetup(callIdentity[0], signal, attempt));
   }
 
@@ -213,7 +232,15 @@ export async function betweenReadings(
   signal: AbortSignal | undefined,
   action: (context: ActionContext) => Promise<ActionResult>,
 ): Promise<ActionResult> {
-  const context = await refresh(device, { signal });
+  return actAndRead(await refresh(device, { signal }), action);
+}
+
+/** Runs an action on a fresh reading, and reads the account again. */
+export async function actAndRead(
+  context: ActionContext,
+  action: (context: ActionContext) => Promise<ActionResult>,
+): Promise<ActionResult> {
+  const { device, signal } = context;
   // Mark a refresh as due, so that the next start asks the fleet regardless of the action's outcome.
   await device.note({ isDue: true });
   const readAgain = (isThorough: boolean): Promise<unknown> =>

@@ -4,10 +4,12 @@
  */
 import { fail, type Id, systemClock, utf8 } from '#protocol/base';
 import { hash } from '#protocol/statements';
+import type { HistoryStorage } from '../history/storage/storage.ts';
 import type { ConnectOptions } from '../vault/connect.ts';
 import type { TextStorage } from '../vault/device-state/versioned-json.ts';
 import { parseProfile } from '../vault/fleet-keys/profile.ts';
 import type { Vault } from '../vault/vault.ts';
+import { isCandidate } from './device/key-list.ts';
 import { KeyMemory } from './device/key-memory.ts';
 import { OtherUserIds } from './device/other-user-ids.ts';
 import { type DeviceRecords, KeyRecord, type Notes, NotesRecord } from './device/records.ts';
@@ -17,14 +19,26 @@ import type { AccountProblem } from './state/types.ts';
 
 /** The defaults and functions that a platform adds to the app's options. */
 export interface AccountPlatform {
-  /** The profile, with the contents of any files that it names. */
-  readonly profile: string | object;
+  /** The profile, with the contents of any files that it names. Undefined in an app without a fleet. */
+  readonly profile: string | object | undefined;
   readonly storage: TextStorage | undefined;
   readonly keyStore: TextStorage | undefined;
   /** Set on platforms where other apps use the same default stores. */
   readonly share?: (options: SharedStoreOptions) => SharedStore;
   connect(options: ConnectOptions): Promise<Vault>;
 }
+
+/** What the account knows of the app's open `Backups` objects. */
+export interface AppBackups {
+  /** The storage of the newest one. */
+  readonly remote: HistoryStorage | undefined;
+  /** Tells whether any of their folders has data. */
+  hasData(): Promise<boolean>;
+}
+
+export const NO_FLEET = 'this call needs a fleet: pass "profile" and "login" to openBackupAccount';
+
+const personOf = (tenant: string | null, userId: string): Id => hash(utf8(JSON.stringify([tenant, userId])));
 
 /**
  * How long a connection is reused. It is limited, because a connection verifies the fleet's keys only when it
@@ -34,6 +48,10 @@ const CONNECTION_LIFETIME_MS = 600_000;
 
 export class AccountSession {
   readonly options: BackupAccountOptions;
+  readonly backups: AppBackups;
+  readonly hasFleet: boolean;
+  /** The key record that this person has in an app without a profile. */
+  readonly recordWithoutFleet: KeyRecord;
   /** A hash of the profile. It changes when the app ships other fleet keys. */
   readonly profile: Id;
   /** Set if other apps use the same key store. */
@@ -52,20 +70,38 @@ export class AccountSession {
   #connection: { readonly vault: Vault; readonly sinceMs: number; readonly hasKeptKeys: boolean } | undefined;
   #account: Id | undefined;
 
-  /** @throws `configuration` */
-  private constructor(options: BackupAccountOptions, platform: AccountPlatform) {
-    const profile = parseProfile(platform.profile);
-    const { tenant, entry, root } = profile;
+  /**
+   * @param usesTenant whether the device's records are named after the fleet's tenant
+   * @throws `configuration`
+   */
+  private constructor(
+    options: BackupAccountOptions,
+    platform: AccountPlatform,
+    backups: AppBackups,
+    usesTenant: boolean,
+  ) {
+    const profile = platform.profile === undefined ? undefined : parseProfile(platform.profile);
     const lacks = (name: string): never =>
       fail('configuration', `this platform has no "${name}" of its own: pass one to openBackupAccount`);
     this.options = options;
-    const person = hash(utf8(JSON.stringify([tenant, options.userId])));
-    this.profile = hash(utf8(JSON.stringify([entry, root])));
+    this.backups = backups;
+    this.hasFleet = profile !== undefined;
+    const tenantProfile = usesTenant ? profile : undefined;
+    const person = personOf(tenantProfile?.tenant ?? null, options.userId);
+    this.profile = hash(utf8(JSON.stringify([profile?.entry, profile?.root])));
     const keyStore = options.keyStore ?? platform.keyStore ?? lacks('keyStore');
     const storage = options.storage ?? platform.storage ?? lacks('storage');
-    this.shared = options.keyStore
-      ? undefined
-      : platform.share?.({ profile, person, keyStore, storage, isStorageShared: !options.storage });
+    this.shared =
+      options.keyStore || tenantProfile === undefined
+        ? undefined
+        : platform.share?.({
+            profile: tenantProfile,
+            person,
+            keyStore,
+            storage,
+            isStorageShared: !options.storage,
+          });
+    this.recordWithoutFleet = new KeyRecord(keyStore, personOf(null, options.userId));
     this.#records = this.shared ?? {
       keys: new KeyRecord(keyStore, person),
       notes: new NotesRecord(storage, person),
@@ -78,12 +114,26 @@ export class AccountSession {
     this.#platform = platform;
   }
 
-  static async open(options: BackupAccountOptions, platform: AccountPlatform): Promise<AccountSession> {
-    const session = new AccountSession(options, platform);
+  /** @throws `configuration`; `device-storage` if the device cannot tell which of its records has the key */
+  static async open(
+    options: BackupAccountOptions,
+    platform: AccountPlatform,
+    backups: AppBackups,
+  ): Promise<AccountSession> {
+    const session = new AccountSession(options, platform, backups, true);
     // Ignore a key store failure, which is reported when the keys are loaded. The next read of the account migrates
     // the keys of release 0.8.
     await session.shared?.open(session.profile).catch(() => undefined);
-    return session;
+    if (!session.hasFleet || options.remote === undefined) return session;
+    // A device keeps the records that it had before the app got its fleet.
+    const keepsEarlierRecords =
+      (await session.recordWithoutFleet.exists()) && !(await session.keys.load()).some(isCandidate);
+    return keepsEarlierRecords ? new AccountSession(options, platform, backups, false) : session;
+  }
+
+  /** The storage of the backups: the account's own, or else that of an open `Backups` object. */
+  get remote(): HistoryStorage | undefined {
+    return this.options.remote ?? this.backups.remote;
   }
 
   get keys(): DeviceRecords['keys'] {
@@ -109,9 +159,13 @@ export class AccountSession {
     const ageMs = this.clock() - (last?.sinceMs ?? 0);
     const isRecent = ageMs >= 0 && ageMs < CONNECTION_LIFETIME_MS;
     if (last && isRecent && (mayKeepKeys || !last.hasKeptKeys)) return last.vault;
-    const { userId, keyStore, keep, recipientOf, about, passkeys, verifyPerson, ...options } = this.options;
+    const { userId, keyStore, keep, recipientOf, about, passkeys, verifyPerson, ...rest } = this.options;
+    const { profile, login, remote, stateFolder, ...options } = rest;
+    if (profile === undefined || login === undefined) fail('configuration', NO_FLEET);
     const vault = await this.#platform.connect({
       ...options,
+      profile,
+      login,
       keptKeys: mayKeepKeys,
       ...(signal && { signal }),
     });

@@ -2,6 +2,7 @@
 import { fail } from '#protocol/base';
 import { BackupAccount } from '../account/backup-account.ts';
 import { DEVICE_LENGTH_MAX } from '../history/format/record.ts';
+import { storageOf } from './context.ts';
 import type { AppDatabase, BackupsOptions, BackupsRestoreOptions } from './options.ts';
 
 const NAMES: readonly (keyof BackupsOptions)[] = [
@@ -64,20 +65,13 @@ function checkPatterns(option: string, patterns: readonly string[]): void {
  */
 export function checkOptions(options: BackupsOptions): void {
   refuseUnknown(options, NAMES);
-  const {
-    account,
-    remote,
-    folder,
-    database,
-    exclude = [],
-    rewrites = [],
-    keepDays = 1,
-    device,
-    appVersion,
-  } = options;
+  const { account, folder, database, exclude = [], rewrites = [], keepDays = 1, device, appVersion } = options;
   const { checkBytesPerWeek, overdueDays, followLinks = [] } = options;
   demand(account instanceof BackupAccount, '"account", from openBackupAccount');
-  demand(typeof remote?.put === 'function', '"remote": a storage, such as serverStorage({ url })');
+  demand(
+    typeof storageOf(options)?.put === 'function',
+    '"remote": a storage, such as serverStorage({ url })',
+  );
   demand(typeof folder === 'string' && folder !== '', '"folder": the path of the app’s data');
   checkPatterns('exclude', exclude);
   checkPatterns('rewrites', rewrites);

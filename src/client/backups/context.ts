@@ -5,10 +5,12 @@
 import { fail } from '#protocol/base';
 import { BackupAccount } from '../account/backup-account.ts';
 import { isCandidate, isSameKey, withReportedExposure } from '../account/device/key-list.ts';
+import { AccountStorage } from '../account/storage/account-storage.ts';
 import type { FileSystem } from '../history/files/file-system.ts';
 import { unlessFailing } from '../history/files/restore-files.ts';
 import type { Primitives } from '../history/primitives.ts';
 import { RETRY_DELAYS_MS } from '../history/retry.ts';
+import type { HistoryStorage } from '../history/storage/storage.ts';
 import type { HistoryCallOptions, HistoryOptions } from '../history/types.ts';
 import type { CallOptions } from '../vault/results.ts';
 import { Database } from './local/database.ts';
@@ -43,6 +45,10 @@ export interface BackupsSetup {
   /** A hash that identifies the account in the folder's record. */
   readonly owner: string;
 }
+
+/** Returns the storage of the backups. `checkOptions` has made sure that there is one. */
+export const storageOf = ({ remote, account }: BackupsOptions): HistoryStorage =>
+  (remote ?? BackupAccount.runnerOf(account).remote) as HistoryStorage;
 
 export class BackupsContext implements BackupsSetup {
   readonly options: BackupsOptions;
@@ -140,14 +146,43 @@ export class BackupsContext implements BackupsSetup {
     return { keys: await this.account.keysForRestore(), hasCurrent: this.account.state.screen === 'on' };
   }
 
+  /** Tells whether the device has a key to restore with. With `remote`, a key that was just typed serves on any screen. */
+  async mayRestore(): Promise<boolean> {
+    if (['on', 'off'].includes(this.account.state.screen)) return true;
+    const { remote, person } = BackupAccount.runnerOf(this.account);
+    return remote !== undefined && (await this.account.keysForRestore()).some((key) => person.hasTyped(key));
+  }
+
+  /** Tells whether the key was unlocked while the fleet was down, so that nothing shows whether it is the latest. */
+  async isKeyUnconfirmed(): Promise<boolean> {
+    return (await this.account.lastReading())?.isUnconfirmed === true;
+  }
+
+  /**
+   * Deletes the records and passkeys of keys whose backups are deleted, in an account with `remote`.
+   * @param keyIds by default those of all keys, provided that backups are off
+   */
+  async removeKeyObjects(keyIds?: readonly string[]): Promise<void> {
+    const { remote } = BackupAccount.runnerOf(this.account);
+    if (remote === undefined || keyIds?.length === 0) return;
+    const storage = new AccountStorage(remote, this.control.signal);
+    const listing = await storage.list();
+    // Check after the listing, so that it is certain to have no object of a new key.
+    if (keyIds === undefined && (await this.account.refresh(this.control)).screen !== 'off') return;
+    await storage.removeKeys(listing, (id) => keyIds?.includes(id) ?? true);
+  }
+
   /**
    * Opens the history of the current key.
    * @param refreshes when to ask the fleet first. If it is unreachable, the device's last known state is used.
-   * @throws `not-found` unless backups may be made
+   * @throws `not-found` unless backups may be made; the storage's error if it may hide that the key has ended
    */
   async remoteForBackup(refreshes: 'always' | 'if due' = 'if due'): Promise<RemoteHistory> {
     const runner = BackupAccount.runnerOf(this.account);
-    await runner.refresh(this.control.signal, refreshes).catch(unlessLoginFailed);
+    const when = refreshes === 'always' ? refreshes : 'for backup';
+    const device = await runner.refresh(this.control.signal, when).catch(unlessLoginFailed);
+    const problem = device?.followsStorage ? device.state.problem : undefined;
+    if (problem !== undefined) throw problem.cause;
     const prepared = await this.account
       .prepareBackup({ ...this.control, skipRefresh: true })
       .catch(unlessLoginFailed);
@@ -162,9 +197,9 @@ export class BackupsContext implements BackupsSetup {
    * @param isCurrent if not, the history is only read, and neither the fleet nor the device's state is used
    */
   async remoteOf(key: string, isCurrent = true): Promise<RemoteHistory> {
-    const { remote, device, retryDelaysMs } = this.options;
-    const storage = withRefusals(remote, () => this.#refuseFormerKey(key));
-    const { reading } = (await BackupAccount.runnerOf(this.account).peek()).notes;
+    const { device, retryDelaysMs } = this.options;
+    const storage = withRefusals(storageOf(this.options), () => this.#refuseFormerKey(key));
+    const { reading, stateId } = (await BackupAccount.runnerOf(this.account).peek()).notes;
     const options: HistoryOptions = {
       storage,
       key,
@@ -172,7 +207,7 @@ export class BackupsContext implements BackupsSetup {
       primitives: this.platform.primitives,
       clock: this.clock,
       ...(retryDelaysMs && { retryDelaysMs }),
-      ...(isCurrent && reading && this.platform.stateOf(reading.account)),
+      ...(isCurrent && reading && this.platform.stateOf(stateId ?? reading.account)),
     };
     return new RemoteHistory(options, isCurrent ? this.account : undefined, this.control);
   }

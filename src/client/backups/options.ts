@@ -59,8 +59,8 @@ export interface DatabaseKey {
 export interface BackupsOptions extends Pick<HistoryOptions, 'device' | 'retryDelaysMs'> {
   /** The account that keeps the backup key. */
   readonly account: BackupAccount;
-  /** Where the backups are, such as `serverStorage({ url, headers })`. */
-  readonly remote: HistoryStorage;
+  /** Where the backups are, such as `serverStorage({ url, headers })`. By default the account's `remote`. */
+  readonly remote?: HistoryStorage | undefined;
   /** The app's data. All files below it are backed up. */
   readonly folder: string;
   /** The app's SQLite database, or a list of them. An open database that is not listed is neither backed up nor restored. */

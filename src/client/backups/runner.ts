@@ -8,11 +8,13 @@ import { type ActionResult, EarlyResult } from '../account/results.ts';
 import type { AccountRunner } from '../account/runner.ts';
 import { inBackground } from '../history/concurrency.ts';
 import { explainFileError } from '../history/files/file-system.ts';
+import type { HistoryStorage } from '../history/storage/storage.ts';
 import { once } from '../vault/call-queue.ts';
 import { markTurnedOff, needsMarker } from './actions/maintenance.ts';
 import { readOldNote } from './actions/old-restore-note.ts';
 import { askToLoseUnsaved, saveBeforeSignOut } from './actions/sign-out.ts';
-import { BackupsContext, type BackupsSetup } from './context.ts';
+import { BackupsContext, type BackupsSetup, storageOf } from './context.ts';
+import { hasData } from './local/app-data.ts';
 import { claimFolder } from './local/owner.ts';
 import { settle } from './local/settle.ts';
 import type { DatabaseUse } from './local/swap.ts';
@@ -30,6 +32,7 @@ const stepOf = ({ phase, bytes, totalBytes }: BackupsProgress): string =>
 
 export class BackupsRunner implements OpenFolder {
   readonly path: string;
+  readonly remote: HistoryStorage;
   readonly account: AccountRunner;
   readonly publisher: BackupsPublisher;
   readonly #setup: BackupsSetup;
@@ -39,6 +42,7 @@ export class BackupsRunner implements OpenFolder {
   constructor(setup: BackupsSetup) {
     this.#setup = setup;
     this.path = setup.layout.folder;
+    this.remote = storageOf(setup.options);
     this.account = BackupAccount.runnerOf(setup.options.account);
     this.publisher = new BackupsPublisher(setup, this.account.clock);
     this.account.backups.all.add(this);
@@ -50,6 +54,10 @@ export class BackupsRunner implements OpenFolder {
   release(): void {
     this.account.publisher.watchers.delete(this);
     this.account.backups.all.delete(this);
+  }
+
+  async hasData(): Promise<boolean> {
+    return hasData(new BackupsContext(this.#setup, {}));
   }
 
   /** Reads the record, and waits for no call. */

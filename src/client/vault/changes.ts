@@ -22,6 +22,6 @@ export { readHealth } from './reading/health.ts';
 export { checkKey, checkOwner, lastRotation, residualAccess, usesOwner } from './reading/key-state.ts';
 export { readMethods, readOverview } from './reading/overview.ts';
 export { takeReading } from './reading/take-reading.ts';
-export { readEarlierKeys } from './rotation/earlier-keys.ts';
+export { keepEarlierKeys, readEarlierKeys } from './rotation/earlier-keys.ts';
 export { rotate } from './rotation/rotate.ts';
 export { sealKey, unsealKey } from './rotation/sealed-key.ts';

@@ -56,6 +56,22 @@ export function clientOf(vault: Vault): PasskeyClient {
   return clients.get(vault) as PasskeyClient;
 }
 
+/** Adds keys that were replaced without a fleet to the account's key history. */
+export function keepEarlierKeys(
+  vault: Vault,
+  key: Key,
+  earlier: readonly Key[],
+  options: CallOptions,
+): Promise<void> {
+  return (connections.get(vault) as Connection).inTurn(options, async (account) =>
+    (await changes()).keepEarlierKeys(
+      account,
+      secretOf(key),
+      earlier.map((one) => secretOf(one)),
+    ),
+  );
+}
+
 /** Makes this device forget the reset that it has requested. It sends no request. */
 export function forgetStartOver(vault: Vault, options: CallOptions): Promise<void> {
   const connection = connections.get(vault) as Connection;

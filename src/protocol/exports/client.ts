@@ -98,6 +98,7 @@ export { type Argon2id, HARDENED_BYTES, harden, portableArgon2id } from '../regi
 export { openKept } from '../registration/kept-keys.ts';
 export { ownerScalar } from '../registration/owner-key.ts';
 export { isSignedByPasskey, readPasskeyKey } from '../registration/passkey-signature.ts';
+export { decodePrintedKey, encodePrintedKey, PRINTED_KEY_SYMBOLS } from '../registration/printed-key.ts';
 export {
   canonicalCode,
   findCodes,

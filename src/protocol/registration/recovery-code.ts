@@ -4,10 +4,7 @@
  *
  *   code = 27 random symbols | 3 check symbols      30 symbols of 5 bits, e.g. 7K3QX-...
  *
- * The symbols are Crockford's Base32 (0-9 and A-Z without I, L, O, U). The three check symbols make the code
- * a word of the Reed-Solomon code over GF(32) (x^5 + x^2 + 1), whose polynomial has the roots 1, a, a^2 with
- * a = x, and the first symbol as its highest coefficient. Its distance is 4. So it detects up to three wrong
- * characters, and any two that were swapped, offline. It misses one in 32,768 of the worse errors.
+ * check-symbols.ts defines the symbols, and says which typing errors they detect.
  *
  * The OPRF input is the 30 canonical characters in ASCII. It needs no slow hash, because nobody can guess 135
  * bits.
@@ -17,34 +14,18 @@ import { fail } from '../base/errors.ts';
 import type { Random } from '../base/ports.ts';
 import { Secret } from '../base/secret.ts';
 import { asSymbols, runsOf } from '../base/text/symbols.ts';
-
-const ALPHABET = '0123456789ABCDEFGHJKMNPQRSTVWXYZ';
-const RANDOM_SYMBOLS = 27;
-const CHECK_SYMBOLS = 3;
-const SYMBOLS = RANDOM_SYMBOLS + CHECK_SYMBOLS;
-const GROUP = 5;
-
-/** The powers of a. a^31 = 1. */
-const EXP: readonly number[] = powers();
-const log = (value: number): number => EXP.indexOf(value);
-const times = (a: number, b: number): number =>
-  a === 0 || b === 0 ? 0 : (EXP[(log(a) + log(b)) % 31] as number);
-
-function powers(): number[] {
-  const all = [1];
-  for (let i = 1; i < 31; i += 1) {
-    const doubled = (all[i - 1] as number) << 1;
-    all.push(doubled & 32 ? doubled ^ 0b100101 : doubled);
-  }
-  return all;
-}
-
-/**
- * The coefficients of (x - 1)(x - a)(x - a^2) from x^2 down: sums of products of the roots. In GF(32) minus
- * equals plus.
- */
-const [ONE, A, A2, A3] = EXP as [number, number, number, number];
-const GENERATOR: readonly number[] = [ONE ^ A ^ A2, A ^ A2 ^ A3, A3];
+import {
+  ALPHABET,
+  DATA_SYMBOLS,
+  GROUP,
+  groupOf,
+  lineOf,
+  positionInGroup,
+  SYMBOLS,
+  singleError,
+  symbolsOf,
+  syndromesOf,
+} from './check-symbols.ts';
 
 /**
  * Makes a new recovery code.
@@ -53,8 +34,8 @@ const GENERATOR: readonly number[] = [ONE ^ A ^ A2, A ^ A2 ^ A3, A3];
  * @throws only what `random` throws
  */
 export function generateRecoveryCode(random: Random): Secret<string> {
-  const symbols = [...random(RANDOM_SYMBOLS)].map((byte) => byte & 31);
-  return new Secret(inGroups(toText([...symbols, ...remainder(symbols)])));
+  const symbols = [...random(DATA_SYMBOLS)].map((byte) => byte & 31);
+  return new Secret(lineOf(symbols));
 }
 
 /**
@@ -73,9 +54,6 @@ const SYMBOL = `[${ALPHABET}]`;
  */
 const SEPARATOR = '[^0-9A-Z]{0,12}';
 
-const symbolsOf = (text: string): number[] => [...text].map((character) => ALPHABET.indexOf(character));
-const syndromesOf = (symbols: readonly number[]): number[] =>
-  EXP.slice(0, CHECK_SYMBOLS).map((root) => valueAt(symbols, root));
 const isCode = (text: string): boolean => syndromesOf(symbolsOf(text)).every((value) => value === 0);
 const groupedRuns = (typed: string): readonly string[] =>
   runsOf(asSymbols(typed), `${SYMBOL}{${GROUP}}`, SEPARATOR, SYMBOLS / GROUP);
@@ -135,33 +113,3 @@ export function readRecoveryCode(typed: string, name = 'recovery code'): Secret<
   }
   return new Secret(utf8(text));
 }
-
-/** The remainder of the random symbols times x^3, divided by the generator. */
-function remainder(symbols: readonly number[]): number[] {
-  let rest = [0, 0, 0];
-  for (const symbol of symbols) {
-    const lead = symbol ^ (rest[0] as number);
-    rest = [...rest.slice(1), 0].map((value, i) => value ^ times(lead, GENERATOR[i] as number));
-  }
-  return rest;
-}
-
-/** Horner's rule. The first symbol is the highest coefficient. */
-function valueAt(symbols: readonly number[], at: number): number {
-  return symbols.reduce((value, symbol) => times(value, at) ^ symbol, 0);
-}
-
-/**
- * Locates a single error. A symbol that is wrong by e at x^i gives the syndromes e, e a^i, e a^2i.
- * @returns its position from 0
- */
-function singleError([s0 = 0, s1 = 0, s2 = 0]: readonly number[]): number | undefined {
-  if (s0 === 0 || s1 === 0 || times(s1, s1) !== times(s0, s2)) return undefined;
-  const power = (log(s1) - log(s0) + 31) % 31;
-  return power < SYMBOLS ? SYMBOLS - 1 - power : undefined;
-}
-
-const toText = (symbols: readonly number[]): string => symbols.map((symbol) => ALPHABET[symbol]).join('');
-const inGroups = (text: string): string => (text.match(new RegExp(`.{${GROUP}}`, 'g')) ?? []).join('-');
-const groupOf = (position: number): number => Math.floor(position / GROUP) + 1;
-const positionInGroup = (position: number): number => (position % GROUP) + 1;

@@ -26,7 +26,10 @@ export function expectConsistent(state: AccountState): void {
     'a date is shown exactly for a reset': screen.startsWith('reset') === (resetAtMs !== undefined),
     'a failure never looks like off': implies(screen === 'off', !problem && methods.length === 0),
     'unavailable names its cause': implies(screen === 'unavailable', problem),
-    'needs-unlock has a method': implies(screen === 'needs-unlock', methods.length > 0),
+    'needs-unlock has a method': implies(
+      screen === 'needs-unlock',
+      methods.length > 0 || state.hasPrintedKey,
+    ),
     'locked has no passcode': implies(screen === 'locked', !hasPasscode),
     'a locked passcode is not listed': implies(kinds.includes('passcode-locked'), !hasPasscode),
     'only on backs up': implies(canBackUp, screen === 'on'),

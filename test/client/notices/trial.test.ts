@@ -73,13 +73,13 @@ async function waitsOf(user: string): Promise<number[]> {
 it(
   "the manual's backend sends one message for each request, across restarts and a failure to send",
   async () => {
-    const { noticeService } = await importPage('notifications');
+    const { serviceFor } = await importPage('notifications');
     const fleet = { tenant: 'development', entry: read('fleet-entry.json') };
     const dana = accountIdOf(fleet, JSON.parse(read('profile.json')).accounts, 'dana');
     const sent: NoticeMessage[] = [];
     const db = new DatabaseSync(join(root, 'notices.db'));
     const start = (send = async (message: NoticeMessage) => void sent.push(message)) =>
-      noticeService(fleet, db, send);
+      serviceFor(fleet, db, send);
     receive = start().receive;
 
     const [owner, thief, key] = [await deviceOf('dana'), await deviceOf('dana'), generateKey()];

@@ -9,10 +9,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openHistory, serverStorage } from '../../../src/client/history.ts';
 import { generateKey, type LoginRequest, memoryTexts } from '../../../src/client/index.ts';
+import { createSigner } from '../../../src/client/platforms/backend/signer/index.ts';
 import { connect } from '../../../src/client/platforms/node/index.ts';
 import type { FleetStatus, MemberStatus } from '../../../src/operator/dev/fleet/status.ts';
 import { holdfast, holdfastJson } from '../../cli/holdfast.ts';
-import { importPage } from '../../client/history/samples.ts';
 
 /** Six programs start here, perhaps on a busy machine. */
 const BUSY_MS = 400_000;
@@ -101,12 +101,10 @@ describe('an app', () => {
     async () => {
       const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
       const service = { issuer: 'https://users.example.org', audience: 'vault', jwksFile: 'jwks.json' };
-      const { createSigner } = await importPage('login');
-      const signer = await createSigner(
-        privateKey.export({ type: 'pkcs8', format: 'pem' }),
-        service.issuer,
-        'vault',
-      );
+      const signer = await createSigner({
+        pem: String(privateKey.export({ type: 'pkcs8', format: 'pem' })),
+        ...service,
+      });
       writeFileSync(join(root, 'jwks.json'), JSON.stringify(signer.jwks));
       const upWith = (json: object) => {
         writeFileSync(join(root, 'login.json'), JSON.stringify(json));

@@ -59,7 +59,12 @@ function commandFor(alert: AccountAlert, reading: AccountReading, hasKey: boolea
         : 'holdfast cancel';
     case 'reset-cancelled':
       return 'holdfast passcode start-over';
+    // The last four need the option `remote`, which the CLI does not pass.
     case 'reset-order':
+    case 'printed-key-reminder':
+    case 'other-key':
+    case 'passcode-available':
+    case 'fleet-has-other-key':
       return undefined;
     case 'passcode-reminder':
       return reminderCommand(alert, reading);

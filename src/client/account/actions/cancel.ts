@@ -1,8 +1,8 @@
 /** Cancels changes that were requested without the backup key. `BackupAccount` documents this action. */
 import { HoldfastError } from '#protocol/base';
 import type { CancelResult } from '../../vault/changes/announcements.ts';
+import type { FleetContext } from '../context.ts';
 import { canApprove, ownerIn, type StoredKey } from '../device/key-list.ts';
-import type { ActionContext } from '../refresh.ts';
 import { type ActionResult, EarlyResult, NEEDS_UNLOCK, STATE_CHANGED } from '../results.ts';
 import { counted } from '../state/messages.ts';
 import { requireCurrent } from './guards.ts';
@@ -26,14 +26,14 @@ export function describeCancelled(count: number): string {
   return `${counted(count, 'pending request was', 'pending requests were')} cancelled. If you did not make ${count === 1 ? 'it' : 'them'}, change your account’s password.`;
 }
 
-export const cancelPendingChanges = (context: ActionContext): Promise<ActionResult> =>
+export const cancelPendingChanges = (context: FleetContext): Promise<ActionResult> =>
   cancelWith(context, requireCurrent(context));
 
 /**
  * Cancels all pending requests with this key.
  * @returns `done` only if no request is still pending or has already taken effect
  */
-export async function cancelWith(context: ActionContext, key: Canceller): Promise<ActionResult> {
+export async function cancelWith(context: FleetContext, key: Canceller): Promise<ActionResult> {
   const { requests } = context.reading;
   // The person needs no alert about a reset that they cancel here.
   if (context.device.notes.ownReset) await context.device.note({ ownReset: undefined });
@@ -50,7 +50,7 @@ export async function cancelWith(context: ActionContext, key: Canceller): Promis
 
 /** Cancels with the current key, and with earlier keys in any fleet that a rotation has not reached. */
 async function cancelInAllFleets(
-  context: ActionContext,
+  context: FleetContext,
   current: Canceller,
 ): Promise<readonly CancelResult[]> {
   if (!canApprove(current)) return cancelWithCancelKey(context, current);
@@ -66,7 +66,7 @@ async function cancelInAllFleets(
 
 /** @throws the result `refused` if the key is not that of the account's recovery code any more */
 async function cancelWithCancelKey(
-  { vault, signal }: ActionContext,
+  { vault, signal }: FleetContext,
   { cancelKey }: Canceller,
 ): Promise<readonly CancelResult[]> {
   if (cancelKey === undefined) throw new EarlyResult(NEEDS_UNLOCK);

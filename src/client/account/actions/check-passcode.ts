@@ -2,12 +2,12 @@
 import { DAY_MS } from '#protocol/base';
 import { textOf } from '../../vault/account.ts';
 import { nextReminder } from '../../vault/passcode/reminders.ts';
-import type { MethodKind } from '../../vault/reading/reading.ts';
+import type { FleetContext } from '../context.ts';
 import type { Device } from '../device/device.ts';
 import { ownerKeyOf, withKey } from '../device/key-list.ts';
-import type { ActionContext } from '../refresh.ts';
+import type { ProofKind } from '../device/records.ts';
 import { type ActionResult, EarlyResult, STATE_CHANGED, waitUntil } from '../results.ts';
-import { isReminderDue } from '../state/facts.ts';
+import { isReminderDue, remindsOfPrintedKey } from '../state/facts.ts';
 import { requireCurrentKey } from './guards.ts';
 
 /**
@@ -22,12 +22,14 @@ const WRONG: ActionResult = {
     'This is not your current passcode. Try again, or choose a new one while this device has your key.',
 };
 
-/** Records that the person has just proved they have a recovery method. A passcode also answers the reminder. */
-export async function noteProof(device: Device, method: MethodKind, key: string): Promise<void> {
+/** Records that the person has just proved they have a recovery method. It may also answer the reminder. */
+export async function noteProof(device: Device, method: ProofKind, key: string): Promise<void> {
   const nowMs = device.session.clock();
-  const { reminder } = device.notes;
+  const { reminder, reading } = device.notes;
   await device.note({ proof: { method, owner: ownerKeyOf(key), atMs: nowMs } });
-  if (method !== 'passcode' || reminder === undefined) return;
+  const isAskedFor =
+    method === 'printed-key' ? reading && remindsOfPrintedKey(reading) : method === 'passcode';
+  if (!isAskedFor || reminder === undefined) return;
   // An early answer does not lengthen the reminder interval: it does not show that the person remembers the
   // passcode for that long.
   const next = isReminderDue(reminder, nowMs)
@@ -57,7 +59,7 @@ async function testPasscodeLocally<T>(device: Device, test: () => Promise<T>): P
 }
 
 export const isCurrentPasscode = (
-  { device, vault, signal }: ActionContext,
+  { device, vault, signal }: FleetContext,
   passcode: string,
   key: string,
 ): Promise<boolean> =>
@@ -69,7 +71,7 @@ export const isCurrentPasscode = (
  * @returns undefined if the device has no copy that this passcode decrypts
  */
 export async function openSealedKey(
-  { device, vault }: ActionContext,
+  { device, vault }: FleetContext,
   passcode: string,
 ): Promise<string | undefined> {
   // If several attempts used the same passcode, try the key of the successful attempt first.
@@ -90,7 +92,7 @@ export async function openSealedKey(
   });
 }
 
-export async function checkPasscode(context: ActionContext, passcode: string): Promise<ActionResult> {
+export async function checkPasscode(context: FleetContext, passcode: string): Promise<ActionResult> {
   const { device, reading } = context;
   const key = requireCurrentKey(context);
   if (reading.passcode?.state !== 'usable' || device.notes.reminder === undefined) return STATE_CHANGED;

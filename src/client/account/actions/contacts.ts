@@ -1,14 +1,14 @@
 /** Lists, adds and removes recovery contacts. `BackupAccount` documents these actions. */
 import { fail } from '#protocol/base';
+import type { FleetContext } from '../context.ts';
 import type { ContactChangeOptions, NewContactOptions } from '../options.ts';
 import type { RequirePerson } from '../person-check.ts';
-import type { ActionContext } from '../refresh.ts';
 import { type ActionResult, requireAccepted } from '../results.ts';
 import { requireCurrentKey, requireMoved } from './guards.ts';
 import { removeMethod } from './methods.ts';
 
 export async function listContacts(
-  context: ActionContext,
+  context: FleetContext,
   message = 'These are your contacts.',
 ): Promise<ActionResult> {
   const contacts = await context.vault.contacts(requireCurrentKey(context), { signal: context.signal });
@@ -16,7 +16,7 @@ export async function listContacts(
 }
 
 export async function addContact(
-  context: ActionContext,
+  context: FleetContext,
   name: string,
   { accept, code, show, ...rules }: NewContactOptions,
   requirePerson: RequirePerson,
@@ -37,7 +37,7 @@ export async function addContact(
 }
 
 export async function removeContact(
-  context: ActionContext,
+  context: FleetContext,
   name: string,
   { accept, ...rules }: ContactChangeOptions,
   requirePerson: RequirePerson,

@@ -25,6 +25,7 @@ function notesHiding(alert: AccountAlert, notes: Notes, nowMs: number): Notes {
         },
       };
     case 'passcode-reminder':
+    case 'printed-key-reminder':
       return { reminder: reminder && { ...reminder, dueMs: nowMs + DAY_MS } };
     case 'no-second-method':
       return { secondMethodPutOffAtMs: nowMs };

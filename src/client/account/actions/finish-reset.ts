@@ -1,10 +1,10 @@
 /** Replaces the account's key at the end of a reset. `BackupAccount` documents this action. */
 import { fail } from '#protocol/base';
 import type { StoreOptions } from '../../vault/results.ts';
+import type { FleetContext } from '../context.ts';
 import { canApprove, ownerIn } from '../device/key-list.ts';
 import type { FinishResetOptions, FirstMethod } from '../options.ts';
 import type { PersonVerifier } from '../person-check.ts';
-import type { ActionContext } from '../refresh.ts';
 import { type ActionResult, requireAccepted, waitUntil } from '../results.ts';
 import { beginWithNewKey, parseFirstMethods } from './new-key.ts';
 import { claimantOf } from './reset-order.ts';
@@ -12,7 +12,7 @@ import { turnOn } from './turn-on.ts';
 import { parseKey } from './typed-key.ts';
 
 export async function finishReset(
-  context: ActionContext,
+  context: FleetContext,
   method: FirstMethod,
   options: FinishResetOptions,
   verifier: PersonVerifier,
@@ -26,7 +26,7 @@ export async function finishReset(
 
 /** Finishes the reset that `requestReset` began. Without one, an earlier try has already deleted the old key. */
 async function finishRequestedReset(
-  context: ActionContext,
+  context: FleetContext,
   method: FirstMethod,
   options: FinishResetOptions,
   verifier: PersonVerifier,
@@ -41,7 +41,7 @@ async function finishRequestedReset(
 
 /** Resets the account by a reset order, or over a passcode whose record the nodes have lost. */
 async function resetWithoutRequest(
-  context: ActionContext,
+  context: FleetContext,
   method: FirstMethod,
   options: FinishResetOptions,
   verifier: PersonVerifier,
@@ -65,7 +65,7 @@ async function resetWithoutRequest(
 }
 
 /** Returns the options with which `Vault.store` replaces a passcode of another key. */
-function replacementOptions(context: ActionContext, { resetOrder, key }: FinishResetOptions): StoreOptions {
+function replacementOptions(context: FleetContext, { resetOrder, key }: FinishResetOptions): StoreOptions {
   if (resetOrder) {
     const owner = claimantOf(context, resetOrder, key && parseKey(key));
     return { replace: true, resetOrder, owner };

@@ -4,10 +4,17 @@ import { InDoubt, RefusedInput } from '#protocol/client';
 import type { MethodKind } from '../../vault/reading/reading.ts';
 import { ConsentNeeded } from '../../vault/rotation/consent.ts';
 import { generateKey } from '../../vault/vault.ts';
+import type { ActionContext, FleetContext } from '../context.ts';
 import { backupKeysIn, canApprove, isUnused, ownerKeyOf, type StoredKey } from '../device/key-list.ts';
 import type { Notes } from '../device/records.ts';
-import type { ActionContext } from '../refresh.ts';
-import { type ActionResult, EarlyResult, NEEDS_UNLOCK, STATE_CHANGED } from '../results.ts';
+import {
+  type ActionResult,
+  EarlyResult,
+  NEEDS_FLEET,
+  NEEDS_PASSCODE,
+  NEEDS_UNLOCK,
+  STATE_CHANGED,
+} from '../results.ts';
 import { dropCancelKey } from './cancel-key.ts';
 
 const MUST_MOVE: ActionResult = {
@@ -15,6 +22,16 @@ const MUST_MOVE: ActionResult = {
   reason: 'must-move',
   message: 'Your key is on servers that will be shut down. Move it first.',
 };
+
+/**
+ * Narrows the context for an action that only a fleet can carry out.
+ * @throws the result `refused` while the storage decides about the key
+ */
+export function requireFleet(context: ActionContext): FleetContext {
+  const { vault, device } = context;
+  if (vault === undefined) throw new EarlyResult(device.session.hasFleet ? NEEDS_PASSCODE : NEEDS_FLEET);
+  return { ...context, vault };
+}
 
 /**
  * Returns this device's entry for the account's current key.
@@ -52,7 +69,7 @@ export function requireCurrentKey(context: ActionContext): string {
  * refuse the change. It throws if the move fails, or if the device saves only owner keys and so never moves
  * automatically.
  */
-export async function requireMoved(context: ActionContext): Promise<string> {
+export async function requireMoved(context: FleetContext): Promise<string> {
   const { device, vault, reading, signal } = context;
   const key = requireCurrentKey(context);
   if (reading.unmoved !== 'passcode') return key;

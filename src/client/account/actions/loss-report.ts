@@ -28,7 +28,7 @@ export async function noteReport(device: Device, report: LossReport = {}): Promi
   const marked = withReportedExposure(device.keys ?? [], earlier).filter(
     (stored) => isCandidate(stored) && !stored.isExposed,
   );
-  await device.updateKeys((keys) => withReportedExposure(keys, {})).catch(() => undefined);
+  await device.updateKeys((keys) => withReportedExposure(keys, report)).catch(() => undefined);
   return { earlier, marked };
 }
 

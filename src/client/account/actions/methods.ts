@@ -4,10 +4,11 @@ import { readRecoveryCode, refuseInput } from '#protocol/client';
 import { textOf } from '../../vault/account.ts';
 import type { NewPasskey } from '../../vault/passkeys/passkey-client.ts';
 import type { MethodKind } from '../../vault/reading/reading.ts';
+import type { ActionContext, FleetContext } from '../context.ts';
 import { ownerIn } from '../device/key-list.ts';
 import type { ConfirmOptions, ExtraMethod, NewMethod } from '../options.ts';
 import type { RequirePerson } from '../person-check.ts';
-import { type ActionContext, refresh } from '../refresh.ts';
+import { refreshFleet } from '../refresh.ts';
 import { type ActionResult, requireAccepted, STATE_CHANGED } from '../results.ts';
 import { dropCancelKey } from './cancel-key.ts';
 import { noteProof } from './check-passcode.ts';
@@ -51,7 +52,7 @@ export function passkeyOptions({ device }: ActionContext, name: string): NewPass
 
 /** Stores the key under a recovery method, which is either added or replaces the existing one of its kind. */
 export async function storeMethod(
-  context: ActionContext,
+  context: FleetContext,
   key: string,
   method: NewMethod,
   created?: NewPasskey['created'],
@@ -85,11 +86,11 @@ export async function storeMethod(
  * Records that the person knows the method they just chose. A recovery code does not count: the app displayed it,
  * and the person has not typed it.
  */
-export async function noteChosen({ device }: ActionContext, kind: MethodKind, key: string): Promise<void> {
+export async function noteChosen({ device }: FleetContext, kind: MethodKind, key: string): Promise<void> {
   if (kind !== 'recovery-code') await noteProof(device, kind, key);
 }
 
-export async function setMethod(context: ActionContext, method: NewMethod): Promise<ActionResult> {
+export async function setMethod(context: FleetContext, method: NewMethod): Promise<ActionResult> {
   const kind = methodKindOf(method);
   const key = await requireMoved(context);
   await changeMethod(context, kind, () => storeMethod(context, key, method));
@@ -99,7 +100,7 @@ export async function setMethod(context: ActionContext, method: NewMethod): Prom
 }
 
 /** Tells whether another device has stored a new recovery code since the person agreed to replace the old one. */
-function hasUnseenCode({ device, reading: { recoveryCodeId, slots }, shown }: ActionContext): boolean {
+function hasUnseenCode({ device, reading: { recoveryCodeId, slots }, shown }: FleetContext): boolean {
   const isOwn = slots.some(({ method, isWrittenHere }) => isWrittenHere && method?.id === recoveryCodeId);
   // The app may have asked for consent itself, based on the state that it displays.
   const agreed = device.notes.questionedCode ?? (shown?.slots ? shown.recoveryCodeId : recoveryCodeId);
@@ -107,7 +108,7 @@ function hasUnseenCode({ device, reading: { recoveryCodeId, slots }, shown }: Ac
 }
 
 export async function addMethod(
-  context: ActionContext,
+  context: FleetContext,
   method: ExtraMethod,
   { accept }: ConfirmOptions,
   requirePerson: RequirePerson,
@@ -128,7 +129,7 @@ export async function addMethod(
   return setMethod(context, method);
 }
 
-export async function removeMethod(context: ActionContext, id: string): Promise<ActionResult> {
+export async function removeMethod(context: FleetContext, id: string): Promise<ActionResult> {
   const { device, vault, reading, signal } = context;
   const current = requireApprover(context);
   // Removing works in a retiring fleet too, so a device that never moves by itself need not move first.
@@ -146,7 +147,7 @@ export async function removeMethod(context: ActionContext, id: string): Promise<
   if (found !== undefined) await vault.account.remove(found, key, { keepsOneOf: key, signal });
   // Check that the method is gone. The lower layer skips an unavailable retiring fleet, which may still have
   // it.
-  const { reading: after } = await refresh(device, { signal });
+  const { reading: after } = await refreshFleet(device, { signal });
   if (!after.isComplete || after.methods.some((method) => method.id === id))
     fail('unreachable', 'an earlier fleet does not answer, and may still have this recovery method');
   return { kind: 'done', message: 'The recovery method is removed.' };

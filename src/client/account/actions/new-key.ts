@@ -5,11 +5,11 @@ import type { CreatedPasskey } from '../../vault/passkeys/create-passkey.ts';
 import type { AccountReading } from '../../vault/reading/reading.ts';
 import type { StoreOptions } from '../../vault/results.ts';
 import { clientOf, generateKey } from '../../vault/vault.ts';
+import type { FleetContext } from '../context.ts';
 import type { KeyList } from '../device/key-list.ts';
 import { isSameKey, ownerKeyOf, revertKeys, withKey } from '../device/key-list.ts';
 import type { FirstMethod, NewMethod, TurnOnOptions } from '../options.ts';
 import type { PersonVerifier } from '../person-check.ts';
-import type { ActionContext } from '../refresh.ts';
 import type { ActionResult } from '../results.ts';
 import { changeMethod, isRefusedInput, nextKey, safeFromReport } from './guards.ts';
 import { methodKindOf, noteChosen, passkeyOptions, storeMethod } from './methods.ts';
@@ -33,7 +33,7 @@ export function parseFirstMethods(given: FirstMethod): FirstMethods {
 }
 
 /** Lets the setup count as proof of the person. It proves no right to the backups of other keys. */
-export function noteSetup({ device }: ActionContext, verifier: PersonVerifier, key: string): void {
+export function noteSetup({ device }: FleetContext, verifier: PersonVerifier, key: string): void {
   const hasNoOtherKey = device.requireKeys().every((stored) => isSameKey(stored, { key }));
   verifier.noteProof(hasNoOtherKey ? 'unlock' : 'setup beside other keys');
 }
@@ -50,7 +50,7 @@ interface NewKey {
  * @param replacement the options with which `Vault.store` replaces the passcode of another key
  */
 export async function beginWithNewKey(
-  context: ActionContext,
+  context: FleetContext,
   [method, recoveryCode]: FirstMethods,
   options: TurnOnOptions,
   verifier: PersonVerifier,
@@ -90,7 +90,7 @@ export async function beginWithNewKey(
  * @param typedKey a key that the person has. It has been used before, so it never counts as unused, and a report of
  *   its loss stays.
  */
-async function saveNewKey(context: ActionContext, typedKey: string | undefined): Promise<NewKey> {
+async function saveNewKey(context: FleetContext, typedKey: string | undefined): Promise<NewKey> {
   const { device, reading } = context;
   const keysBefore = device.requireKeys();
   const isGenerated = typedKey === undefined;
@@ -118,7 +118,7 @@ function versionsWhileUnused({ version, requests }: AccountReading): string[] {
 
 /** Stores the key under a passcode, which the nodes need first. A random one stands in if the person chose none. */
 async function storePasscode(
-  { device, vault, reading, signal }: ActionContext,
+  { device, vault, reading, signal }: FleetContext,
   { key, keysBefore }: NewKey,
   method: NewMethod,
   replacement: StoreOptions | undefined,
@@ -146,7 +146,7 @@ async function storePasscode(
  * Creates a passkey, and excludes the account's existing ones. An authenticator would overwrite its passkey
  * for the old key, which is still needed if the reset fails.
  */
-async function createPasskey(context: ActionContext, name: string): Promise<CreatedPasskey> {
+async function createPasskey(context: FleetContext, name: string): Promise<CreatedPasskey> {
   const { vault, reading, signal } = context;
   const methods = reading.isEmpty ? [] : await vault.account.methods({ signal });
   return clientOf(vault).createPasskey(

@@ -2,6 +2,7 @@
 import { PASSCODE, type RecoveryMethodId } from '#protocol/registration';
 import type { Resumed } from '../../vault/changes/resume.ts';
 import { ignoreFleetFailure } from '../../vault/transport/fleet-failure.ts';
+import type { ActionContext } from '../context.ts';
 import type { Device } from '../device/device.ts';
 import {
   isSameKey,
@@ -13,7 +14,7 @@ import {
 } from '../device/key-list.ts';
 import { withoutBackupKey } from '../device/key-memory.ts';
 import type { ConfirmOptions } from '../options.ts';
-import { type ActionContext, refresh } from '../refresh.ts';
+import { refresh } from '../refresh.ts';
 import { type ActionResult, requireAccepted } from '../results.ts';
 import { noteTurnedOff } from './turn-off.ts';
 
@@ -103,6 +104,7 @@ export async function resumeChanges(
   device: Device,
   signal: AbortSignal | undefined,
 ): Promise<readonly Resumed[]> {
+  if (!device.session.hasFleet) return [];
   const { settingUp, interrupted = [] } = device.notes;
   // Do not finish a stand-in passcode (a random one, stored when the person chose none): without the backup key, no
   // real recovery method can be added after it.

@@ -23,14 +23,16 @@ export async function prepareBackup(
   runner: AccountRunner,
   { signal, skipRefresh }: PrepareOptions,
 ): Promise<PreparedBackup> {
-  const device = await runner.refresh(signal, skipRefresh ? 'never' : 'if due', async (refreshed) => {
+  const device = await runner.refresh(signal, skipRefresh ? 'never' : 'for backup', async (refreshed) => {
     // A backup ends the setup. Otherwise a later `turnOn` could change the passcode without `verifyPerson`.
     if (refreshed.state.canBackUp)
       await refreshed.note({ backedUpAtMs: refreshed.session.clock(), settingUp: undefined });
   });
-  const { canBackUp, alerts } = device.state;
+  const { canBackUp, alerts, problem } = device.state;
   const { reading, entry } = device.notes;
-  const current = canBackUp ? device.currentKey : undefined;
+  // Give no key if the storage could not be read, because it may have the marker that ends this one.
+  const isUnchecked = device.followsStorage && problem !== undefined;
+  const current = canBackUp && !isUnchecked ? device.currentKey : undefined;
   const prepared = { key: current?.key, urgentAlerts: alerts.filter(({ isUrgent }) => isUrgent) };
   if (current?.recipient === undefined || reading === undefined || entry === undefined) return prepared;
   const place = { fleet: reading.home.fleet, entry, slot: reading.account };

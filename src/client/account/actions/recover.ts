@@ -3,14 +3,15 @@ import { fail, fromUtf8, type Id, type Secret } from '#protocol/base';
 import type { Recovered, RecoveredByPasskey } from '#protocol/client';
 import { failWithCause } from '#protocol/client';
 import { PASSCODE } from '#protocol/registration';
+import type { Authenticators } from '../../vault/passkeys/webauthn.ts';
 import { contactRecoveriesIn, recoveryIdOf } from '../../vault/reading/method-reading.ts';
 import type { WithKey } from '../../vault/results.ts';
 import { ignoreFleetFailure } from '../../vault/transport/fleet-failure.ts';
 import { clientOf } from '../../vault/vault.ts';
+import type { FleetContext } from '../context.ts';
 import type { Device } from '../device/device.ts';
 import { withRecoveries } from '../device/observe.ts';
 import type { UnlockInput } from '../options.ts';
-import type { ActionContext } from '../refresh.ts';
 import { type ActionResult, EarlyResult, STATE_CHANGED, waitUntil } from '../results.ts';
 import { counted } from '../state/messages.ts';
 import { openSealedKey } from './check-passcode.ts';
@@ -48,8 +49,15 @@ export interface RecoveredKey {
   readonly liars?: readonly unknown[];
 }
 
-/** @throws the action's result as an `EarlyResult`, unless the method opens a key */
-export async function recoverKey(context: ActionContext, method: UnlockInput): Promise<RecoveredKey> {
+/**
+ * @param authenticators asked for a passkey, in place of the app's
+ * @throws the action's result as an `EarlyResult`, unless the method opens a key
+ */
+export async function recoverKey(
+  context: FleetContext,
+  method: UnlockInput,
+  authenticators?: Authenticators,
+): Promise<RecoveredKey> {
   if ('key' in method) return { key: parseKey(method.key) };
   if ('passcode' in method) return recoverWithPasscode(context, method.passcode);
   if ('contactCodes' in method) return askContacts(context, method.contactCodes);
@@ -57,11 +65,16 @@ export async function recoverKey(context: ActionContext, method: UnlockInput): P
     const got = await context.vault.recoverWithCode(method.recoveryCode, { signal: context.signal });
     return requireOpened(got, 'This recovery code does not open your backups.');
   }
-  return requireOpened(await askPasskey(context), 'This passkey does not open your backups.');
+  return requireOpened(await askPasskey(context, authenticators), 'This passkey does not open your backups.');
 }
 
-function askPasskey({ device, vault, signal }: ActionContext): Promise<WithKey<RecoveredByPasskey>> {
-  const { authenticators, relyingParty } = device.session.options.passkeys ?? {};
+function askPasskey(
+  { device, vault, signal }: FleetContext,
+  given: Authenticators | undefined,
+): Promise<WithKey<RecoveredByPasskey>> {
+  const { passkeys } = device.session.options;
+  const authenticators = given ?? passkeys?.authenticators;
+  const relyingParty = passkeys?.relyingParty;
   return vault.recoverWithPasskey({
     ...(authenticators && { authenticators }),
     ...(relyingParty && { relyingParty: relyingParty.id }),
@@ -78,7 +91,7 @@ function requireOpened(got: WithKey<Recovered | RecoveredByPasskey>, messageIfWr
 
 /** Guesses the passcode. If that cannot work, it first tries the copy that an interrupted rotation has saved. */
 async function recoverWithPasscode(
-  context: ActionContext,
+  context: FleetContext,
   passcode: string | Secret<Uint8Array>,
 ): Promise<RecoveredKey> {
   const typed = typeof passcode === 'string' ? passcode : fromUtf8(passcode.reveal());
@@ -93,7 +106,7 @@ async function recoverWithPasscode(
  * Checks that the account has a passcode that is worth a guess.
  * @returns the id of its present run of guesses
  */
-function requireGuessable({ reading, shown }: ActionContext): string {
+function requireGuessable({ reading, shown }: FleetContext): string {
   const { state, guessRun, fromSnapshot } = reading.passcode ?? {};
   if (state === undefined || state === 'stand-in' || guessRun === undefined)
     throw new EarlyResult(reading.isEmpty ? STATE_CHANGED : NO_PASSCODE);
@@ -104,7 +117,7 @@ function requireGuessable({ reading, shown }: ActionContext): string {
   return guessRun;
 }
 
-async function guess(context: ActionContext, passcode: string | Secret<Uint8Array>): Promise<RecoveredKey> {
+async function guess(context: FleetContext, passcode: string | Secret<Uint8Array>): Promise<RecoveredKey> {
   const { device, vault, signal } = context;
   const guessRun = requireGuessable(context);
   const got = await vault.recover(passcode, { signal });
@@ -148,7 +161,7 @@ function describeWrongGuess(guessesLeft: number): ActionResult {
 }
 
 /** Notes the recovery that this device has just made, so that it raises no alert here. */
-async function noteOwnRecovery({ device, vault, reading }: ActionContext): Promise<void> {
+async function noteOwnRecovery({ device, vault, reading }: FleetContext): Promise<void> {
   const client = clientOf(vault);
   const { events = [] } = (await client.events(PASSCODE).catch(ignoreFleetFailure)) ?? {};
   const added = contactRecoveriesIn({ client }, events)
@@ -158,7 +171,7 @@ async function noteOwnRecovery({ device, vault, reading }: ActionContext): Promi
 }
 
 /** Notes the request for help that this device has just made, so that it raises no urgent alert here. */
-async function noteOwnRequest({ device, vault, reading, signal }: ActionContext): Promise<void> {
+async function noteOwnRequest({ device, vault, reading, signal }: FleetContext): Promise<void> {
   const known = reading.requests.flatMap(({ digests }) => digests);
   const added: Id[] = (await vault.announced({ signal }))
     .filter(({ method, digest }) => method.kind === 'contacts' && !known.includes(digest))
@@ -168,7 +181,7 @@ async function noteOwnRequest({ device, vault, reading, signal }: ActionContext)
   if (added.length === 1) await device.note({ ownChanges: added });
 }
 
-async function askContacts(context: ActionContext, codes: readonly string[]): Promise<RecoveredKey> {
+async function askContacts(context: FleetContext, codes: readonly string[]): Promise<RecoveredKey> {
   const { device, vault, signal } = context;
   const got = await vault.recoverWithContacts(codes, { signal });
   switch (got.kind) {

@@ -6,6 +6,7 @@ import type { MethodKind } from '../../vault/reading/reading.ts';
 import type { UnfinishedFleet } from '../../vault/results.ts';
 import { ConsentNeeded } from '../../vault/rotation/consent.ts';
 import type { Rotated } from '../../vault/rotation/rotate.ts';
+import type { FleetContext } from '../context.ts';
 import type { Device } from '../device/device.ts';
 import {
   backupKeysIn,
@@ -17,7 +18,7 @@ import {
   withKey,
 } from '../device/key-list.ts';
 import type { LostDeviceOptions } from '../options.ts';
-import { type ActionContext, refresh } from '../refresh.ts';
+import { refreshFleet } from '../refresh.ts';
 import type { Loss } from '../results.ts';
 import { type ActionResult, askFor, EarlyResult, resultOf, waitUntil } from '../results.ts';
 import { noteProof } from './check-passcode.ts';
@@ -42,7 +43,7 @@ interface DeviceBefore {
  * @returns the recovery methods that have ended
  */
 export async function replaceKey(
-  context: ActionContext,
+  context: FleetContext,
   rotation: Rotation,
   options: LostDeviceOptions,
 ): Promise<readonly AccountItem[]> {
@@ -69,7 +70,7 @@ export async function replaceKey(
 }
 
 async function saveBothKeys(
-  context: ActionContext,
+  context: FleetContext,
   { oldKey, newKey, passcode }: Rotation,
   { saveKey, recoveryCode }: LostDeviceOptions,
 ): Promise<DeviceBefore> {
@@ -99,7 +100,7 @@ async function saveBothKeys(
 
 /** Rotates the key in the fleets. If the input is refused, nothing was sent, and the device is put back as it was. */
 async function rotateInFleets(
-  { device, vault, reading, signal }: ActionContext,
+  { device, vault, reading, signal }: FleetContext,
   { oldKey, newKey, passcode }: Rotation,
   { accept = [], oldPasscode }: LostDeviceOptions,
   before: DeviceBefore,
@@ -133,11 +134,11 @@ function asQuestionIfConsentNeeded(error: unknown, accepted: readonly Loss[]): u
 }
 
 async function addRecoveryCode(
-  { device, reading, signal }: ActionContext,
+  { device, reading, signal }: FleetContext,
   key: string,
   code: string,
 ): Promise<void> {
-  const after = await refresh(device, { signal });
+  const after = await refreshFleet(device, { signal });
   // Do not replace a recovery code that another device has added since the rotation.
   const isUnchanged = after.reading.recoveryCodeId === reading.recoveryCodeId;
   const replaces = isUnchanged ? reading.recoveryCodeId : undefined;
@@ -152,8 +153,8 @@ function dropSealedKeys(device: Device): Promise<void> {
 }
 
 /** Notes the deletions that the rotation has just announced in an older fleet, so that they raise no urgent alert. */
-async function noteOwnDeletions({ device, reading: before, signal }: ActionContext): Promise<void> {
-  const { reading } = await refresh(device, { signal });
+async function noteOwnDeletions({ device, reading: before, signal }: FleetContext): Promise<void> {
+  const { reading } = await refreshFleet(device, { signal });
   const known = before.requests.flatMap(({ digests }) => digests);
   const added = reading.requests
     .filter(({ change, methods }) => change === 'deletion' && !methods.includes('passcode'))

@@ -1,19 +1,21 @@
 /** Provides the owner key that an organisation's reset order names. `BackupAccount` documents `resetClaim`. */
-import { toHex } from '#protocol/base';
+import { fail, toHex } from '#protocol/base';
 import type { Owner } from '#protocol/client';
 import { refuseInput } from '#protocol/client';
 import { claimOf, type ResetOrder } from '#protocol/registration';
 import { decodeMessage } from '#protocol/statements';
 import { generateKey } from '../../vault/vault.ts';
+import type { FleetContext } from '../context.ts';
 import type { Device } from '../device/device.ts';
 import { canApprove, ownerIn, publicKeyIn, scalarOf, withKey } from '../device/key-list.ts';
-import type { ActionContext } from '../refresh.ts';
+import { NO_FLEET } from '../session.ts';
 
 /**
  * Returns this device's claim: the owner key for a reset order to name. The claim uses a separate key, because a
  * thief may have the owner key of any backup key.
  */
 export async function resetClaim(device: Device): Promise<string> {
+  if (!device.session.hasFleet) fail('configuration', NO_FLEET);
   const claim = device.requireKeys().find(({ isClaim }) => isClaim) ?? {
     ownerScalar: scalarOf({ key: generateKey() }),
   };
@@ -26,7 +28,7 @@ export async function resetClaim(device: Device): Promise<string> {
  * @param given a backup key that the person has
  * @throws `not-allowed` if the order is for another device, or lacks a signature
  */
-export function claimantOf({ device, vault }: ActionContext, order: ResetOrder, given?: string): Owner {
+export function claimantOf({ device, vault }: FleetContext, order: ResetOrder, given?: string): Owner {
   const named = order
     .statementsFor(vault.fleet.fleet.id)
     .map(({ bytes }) => toHex(decodeMessage('tenant/free', bytes).owner));

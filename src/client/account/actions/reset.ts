@@ -1,6 +1,6 @@
 /** Requests a reset, takes over that of another device, or withdraws it. `BackupAccount` documents these actions. */
 import { forgetStartOver } from '../../vault/vault.ts';
-import type { ActionContext } from '../refresh.ts';
+import type { FleetContext } from '../context.ts';
 import { type ActionResult, STATE_CHANGED } from '../results.ts';
 import { formatTime } from '../state/messages.ts';
 
@@ -11,7 +11,7 @@ const ENDED: ActionResult = {
 };
 
 export async function requestReset(
-  { device, vault, reading, signal }: ActionContext,
+  { device, vault, reading, signal }: FleetContext,
   given: string | undefined,
 ): Promise<ActionResult> {
   device.requireKeys();
@@ -32,12 +32,7 @@ export async function requestReset(
 }
 
 /** Only a key can cancel an announcement. But nobody can finish it without its handle, so forgetting that ends it. */
-export async function withdrawReset({
-  device,
-  vault,
-  reading,
-  signal,
-}: ActionContext): Promise<ActionResult> {
+export async function withdrawReset({ device, vault, reading, signal }: FleetContext): Promise<ActionResult> {
   if (reading.resetAtMs === undefined) return STATE_CHANGED;
   await forgetStartOver(vault, { signal });
   // The nodes still list the request, and it must not turn into an alert about a stranger's.

@@ -1,7 +1,7 @@
 import { RefusedInput } from '#protocol/client';
+import type { FleetContext } from '../context.ts';
 import type { Device } from '../device/device.ts';
 import type { LostDeviceOptions, RotationOptions } from '../options.ts';
-import type { ActionContext } from '../refresh.ts';
 import { type ActionResult, STATE_CHANGED } from '../results.ts';
 import { accountState } from '../state/account-state.ts';
 import { isCurrentPasscode, openSealedKey } from './check-passcode.ts';
@@ -22,7 +22,7 @@ const IS_UNFINISHED: ActionResult = {
  *   may then give up.
  */
 export async function reportLostDevice(
-  context: ActionContext,
+  context: FleetContext,
   newPasscode: string,
   options: LostDeviceOptions,
   noted: NotedReport,
@@ -57,7 +57,7 @@ const isInterrupted = (device: Device): boolean =>
   );
 
 export async function finishRotation(
-  context: ActionContext,
+  context: FleetContext,
   passcode: string,
   options: RotationOptions,
 ): Promise<ActionResult> {

@@ -1,17 +1,17 @@
 /** Reads and writes the app's own secrets. `BackupAccount` documents these actions. */
 import { equalBytes, isBytes } from '#protocol/base';
+import type { FleetContext } from '../context.ts';
 import type { ConfirmOptions } from '../options.ts';
-import type { ActionContext } from '../refresh.ts';
 import { type ActionResult, requireAccepted } from '../results.ts';
 import { requireCurrentKey, requireMoved } from './guards.ts';
 
-export async function readSecrets(context: ActionContext): Promise<ActionResult> {
+export async function readSecrets(context: FleetContext): Promise<ActionResult> {
   const secrets = await context.vault.secrets(requireCurrentKey(context), { signal: context.signal });
   return { kind: 'done', secrets, message: 'These are the secrets.' };
 }
 
 export async function setSecret(
-  context: ActionContext,
+  context: FleetContext,
   name: string,
   value: Uint8Array | null,
   { accept }: ConfirmOptions,

@@ -1,19 +1,27 @@
+import type { ActionContext } from '../context.ts';
 import type { Device } from '../device/device.ts';
-import { isUnused } from '../device/key-list.ts';
+import { isUnused, keeperOf, lastKeyIn } from '../device/key-list.ts';
+import type { Notes } from '../device/records.ts';
+import { keysReplacedBy } from '../device/replaced-keys.ts';
 import type { ConfirmOptions } from '../options.ts';
-import { type ActionContext, refresh } from '../refresh.ts';
+import { refresh } from '../refresh.ts';
 import { type ActionResult, askFor, EarlyResult, isForDeveloper } from '../results.ts';
-import { isRecent } from '../state/facts.ts';
+import { countMethods, isRecent } from '../state/facts.ts';
 
 export const HAS_SIGNED_OUT: ActionResult = { kind: 'done', message: 'You are signed out.' };
 
 const UNPROVEN =
   'You have not used your passcode, recovery code or passkey here for four weeks. Try one before you sign out: without them, your backups could be lost for good.';
 
+const UNPROVEN_PRINTED_KEY =
+  'You have not used your printed key or another recovery method here for four weeks. Try one before you sign out: without them, your backups could be lost for good.';
+
 /** Tells whether the person has recently proved that they have a recovery method that still opens the key. */
 function hasRecentProof({ notes: { proof, reading }, session }: Device): boolean {
   if (proof === undefined || proof.owner !== reading?.owner) return false;
-  return isRecent(proof.atMs, session.clock()) && reading.methods.some(({ kind }) => kind === proof.method);
+  if (!isRecent(proof.atMs, session.clock())) return false;
+  if (proof.method === 'printed-key') return reading.hasPrintedKey === true;
+  return reading.methods.some(({ kind }) => kind === proof.method);
 }
 
 /**
@@ -46,11 +54,21 @@ export async function signOut(device: Device, options: ConfirmOptions): Promise<
   await removeCopies(device);
   // Clear the notes before the keys. Otherwise an interruption could leave notes that report the keys as
   // lost.
-  const error = await device.session.notes.save({});
+  const error = await device.session.notes.save(notesAfterSignOut(device));
   if (error && device.keys === undefined) throw error;
   await device.session.keys.save([]);
   device.session.memory?.clear();
   return HAS_SIGNED_OUT;
+}
+
+/**
+ * Remembers that the device had a key. (Attack: whoever holds it signs out, keeps the app from deleting its data, and
+ * types a key of their own.)
+ */
+function notesAfterSignOut({ session, keys, notes }: Device): Notes {
+  if (session.options.remote === undefined) return {};
+  const last = lastKeyIn(keys ?? []);
+  return { signedOutOf: last ? keeperOf(last) : notes.signedOutOf };
 }
 
 /** Removes the keys from the records of the person's other `userId`s, before this record forgets which they are. */
@@ -70,7 +88,10 @@ async function askUnlessSafe(device: Device, { accept, signal }: ConfirmOptions)
   const question = askFor('keys-on-device', accept);
   if (!(await areKeysRecoverable(device, signal))) throw new EarlyResult(question);
   if (device.currentKey !== undefined && !hasRecentProof(device))
-    throw new EarlyResult({ ...question, message: UNPROVEN });
+    throw new EarlyResult({
+      ...question,
+      message: device.notes.reading?.hasPrintedKey ? UNPROVEN_PRINTED_KEY : UNPROVEN,
+    });
 }
 
 /** Tells whether the fleet shows now that the person can get each of this device's keys back. */
@@ -96,13 +117,17 @@ async function recoverableKeys({
   device,
   vault,
   reading,
+  sources,
   signal,
 }: ActionContext): Promise<readonly string[]> {
-  const { methods, requests, conflicts, resetOrderedAtMs, isComplete, rotation } = reading;
+  const { requests, conflicts, resetOrderedAtMs, isComplete, rotation } = reading;
   const { key, isExposed, isUnfinished } = device.currentKey ?? {};
   const isChanging = requests.length > 0 || conflicts.length > 0 || resetOrderedAtMs !== undefined;
   const isInRotation = isExposed || isUnfinished;
-  if (key === undefined || !isComplete || methods.length === 0 || isChanging || isInRotation) return [];
+  if (key === undefined || !isComplete || countMethods(reading) === 0 || isChanging || isInRotation)
+    return [];
+  if (sources?.isSettled) return [key, ...keysReplacedBy(device.requireKeys(), key)];
+  if (vault === undefined) return [];
   // Count the earlier keys only if the rotation is finished. Until then, an earlier key can still delete
   // the key history.
   if (rotation !== 'rotated') return [key];

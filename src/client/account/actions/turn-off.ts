@@ -1,17 +1,17 @@
 /** Turns backups off for all devices. `BackupAccount` documents these actions. */
 import type { Deletion } from '../../vault/deletion/delete.ts';
+import type { FleetContext } from '../context.ts';
 import type { Device } from '../device/device.ts';
 import { activate, canApprove, ownerIn, withKey } from '../device/key-list.ts';
 import type { ConfirmOptions, DeletionOptions } from '../options.ts';
 import type { RequirePerson } from '../person-check.ts';
-import type { ActionContext } from '../refresh.ts';
 import { type ActionResult, requireAccepted, waitUntil } from '../results.ts';
 import { dropCancelKey } from './cancel-key.ts';
 import { requireApprover } from './guards.ts';
 import { claimantOf } from './reset-order.ts';
 
 export async function turnOff(
-  context: ActionContext,
+  context: FleetContext,
   { accept }: ConfirmOptions,
   requirePerson: RequirePerson,
 ): Promise<ActionResult> {
@@ -36,7 +36,7 @@ export async function turnOff(
 
 /** Announces the deletion of the account, or carries it out after its waiting time. No key of the device approves it. */
 export async function requestDeletion(
-  context: ActionContext,
+  context: FleetContext,
   { accept, resetOrder }: DeletionOptions,
 ): Promise<ActionResult> {
   const { device, vault, reading, signal } = context;
@@ -59,6 +59,8 @@ async function finishDeletion(device: Device, deletions: readonly Deletion[]): P
 
 /** Records that this device deleted the account's key, so that no alert blames another device. */
 export async function noteTurnedOff(device: Device): Promise<void> {
+  // The fleet has deleted another key than this device's, which was never deposited.
+  if (device.followsStorage) return;
   await device.updateKeys((keys) => activate(keys, undefined));
   await device.note({ interrupted: [], backedUpAtMs: undefined, report: undefined });
 }

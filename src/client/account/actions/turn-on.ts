@@ -1,8 +1,9 @@
 import type { AccountReading } from '../../vault/reading/reading.ts';
+import type { FleetContext } from '../context.ts';
 import { ownerIn, ownerKeyOf } from '../device/key-list.ts';
 import type { FirstMethod, NewMethod, TurnOnOptions } from '../options.ts';
 import type { PersonVerifier } from '../person-check.ts';
-import { type ActionContext, refresh } from '../refresh.ts';
+import { refreshFleet } from '../refresh.ts';
 import { type ActionResult, EarlyResult, STATE_CHANGED } from '../results.ts';
 import { isPasscodeLocked } from '../state/facts.ts';
 import { isCurrentPasscode } from './check-passcode.ts';
@@ -12,7 +13,7 @@ import { beginWithNewKey, type FirstMethods, noteSetup, parseFirstMethods, TURNE
 import { parseKey } from './typed-key.ts';
 
 export async function turnOn(
-  context: ActionContext,
+  context: FleetContext,
   given: FirstMethod,
   options: TurnOnOptions,
   verifier: PersonVerifier,
@@ -29,7 +30,7 @@ export async function turnOn(
 }
 
 /** Tells whether the account has the key of an interrupted setup on this device. */
-function repeatsOwnSetup({ device, reading }: ActionContext, { key }: TurnOnOptions): boolean {
+function repeatsOwnSetup({ device, reading }: FleetContext, { key }: TurnOnOptions): boolean {
   if (key !== undefined && ownerKeyOf(parseKey(key)) !== reading.owner) return false;
   if (device.currentKey === undefined) return false;
   return device.state.screen === 'off' || device.notes.settingUp === reading.owner;
@@ -37,7 +38,7 @@ function repeatsOwnSetup({ device, reading }: ActionContext, { key }: TurnOnOpti
 
 /** Adds the methods to the key that an interrupted try has stored. The person expects those that they chose last. */
 async function finishSetup(
-  context: ActionContext,
+  context: FleetContext,
   methods: FirstMethods,
   verifier: PersonVerifier,
 ): Promise<ActionResult> {
@@ -67,7 +68,7 @@ const isUnusedAccount = (reading: AccountReading): boolean =>
   reading.methods.length === 0 && !isPasscodeLocked(reading);
 
 async function storeMissingMethods(
-  context: ActionContext,
+  context: FleetContext,
   key: string,
   methods: FirstMethods,
   stored: readonly NewMethod[],
@@ -88,7 +89,7 @@ async function storeMissingMethods(
  * Tells whether this device's setup stored only a stand-in (random) passcode, and the backup key, held only in
  * memory, is gone. No backup uses that key, and nothing can recover it.
  */
-function isAbandoned({ device, reading }: ActionContext): boolean {
+function isAbandoned({ device, reading }: FleetContext): boolean {
   const { key, status } = device.currentKey ?? {};
   const { passcode, slots, hasSecrets, otherOwners, isComplete } = reading;
   const hasOnlyStandIn =
@@ -98,10 +99,10 @@ function isAbandoned({ device, reading }: ActionContext): boolean {
   );
 }
 
-async function deleteAbandoned(context: ActionContext): Promise<ActionContext> {
+async function deleteAbandoned(context: FleetContext): Promise<FleetContext> {
   const { device, vault, signal } = context;
   await vault.account.delete({ owners: [ownerIn(requireApprover(context))], requiresOwner: true, signal });
-  const after = await refresh(device, { signal });
+  const after = await refreshFleet(device, { signal });
   if (!after.reading.isEmpty) throw new EarlyResult(STATE_CHANGED);
   return after;
 }
@@ -110,7 +111,7 @@ async function deleteAbandoned(context: ActionContext): Promise<ActionContext> {
  * Tells whether an earlier try has already stored this method.
  * @throws the result `state-changed` if the account has another recovery code, which only `addMethod` may replace
  */
-async function isStored(context: ActionContext, key: string, method: NewMethod): Promise<boolean> {
+async function isStored(context: FleetContext, key: string, method: NewMethod): Promise<boolean> {
   const { vault, reading, signal } = context;
   if ('passkeyName' in method) return reading.methods.some(({ name }) => name === method.passkeyName);
   if ('passcode' in method)

@@ -2,18 +2,19 @@
 import { fail, propertiesOf, Secret } from '#protocol/base';
 import type { MethodKind } from '../../vault/reading/reading.ts';
 import { allEnded } from '../../vault/transport/all-settled.ts';
+import type { FleetContext } from '../context.ts';
 import type { Device } from '../device/device.ts';
 import { activate, isSameKey, ownerKeyOf, withKey } from '../device/key-list.ts';
 import type { UnlockInput } from '../options.ts';
 import type { PersonCheck } from '../person-check.ts';
-import { type ActionContext, refresh } from '../refresh.ts';
+import { refreshFleet } from '../refresh.ts';
 import { type ActionResult, isForDeveloper } from '../results.ts';
 import { cancelWith, describeCancelled } from './cancel.ts';
 import { noteProof } from './check-passcode.ts';
 import { recoverKey } from './recover.ts';
 import { parseKey } from './typed-key.ts';
 
-const EARLIER_KEY: ActionResult & { kind: 'earlier-key' } = {
+export const EARLIER_KEY: ActionResult & { kind: 'earlier-key' } = {
   kind: 'earlier-key',
   message: 'This is not the current key of your account. It can open only backups that were made with it.',
 };
@@ -53,7 +54,7 @@ function provedBy(method: UnlockInput): MethodKind | undefined {
   return 'passkey' in method ? 'passkey' : undefined;
 }
 
-export async function unlock(context: ActionContext, method: UnlockInput): Promise<ActionResult> {
+export async function unlock(context: FleetContext, method: UnlockInput): Promise<ActionResult> {
   const { key, liars = [] } = await recoverKey(context, method);
   const result = await useRecoveredKey(context, method, key);
   return liars.length === 0 ? result : { ...result, liars: liars.length };
@@ -63,8 +64,8 @@ export async function unlock(context: ActionContext, method: UnlockInput): Promi
  * Saves the key, makes it the active one if it is the account's, and cancels all pending changes. A failure of the
  * key store is thrown only afterwards, because it must not keep the owner from cancelling.
  */
-async function useRecoveredKey(
-  first: ActionContext,
+export async function useRecoveredKey(
+  first: FleetContext,
   method: UnlockInput,
   key: string,
 ): Promise<ActionResult> {
@@ -76,7 +77,7 @@ async function useRecoveredKey(
   await allEnded([saving]);
 
   // Another device may have replaced the key since the reading.
-  const context = owner === first.reading.owner ? first : await refresh(device, { signal });
+  const context = owner === first.reading.owner ? first : await refreshFleet(device, { signal });
   if (owner !== context.reading.owner || (!wasCurrent && mayHaveLaterKey(context))) {
     await saving;
     return { ...EARLIER_KEY, owner };
@@ -99,7 +100,7 @@ async function useRecoveredKey(
 }
 
 /** Tolerates a failed cancellation. The device has the key anyway, and the alert stays as long as the request does. */
-async function tryToCancel(context: ActionContext, key: string): Promise<ActionResult | undefined> {
+async function tryToCancel(context: FleetContext, key: string): Promise<ActionResult | undefined> {
   try {
     return await cancelWith(context, { key });
   } catch (error) {
@@ -123,7 +124,7 @@ function describeUnlock(cancelled: ActionResult | undefined): ActionResult {
  * Tells whether a fleet that was restored from a snapshot may lack this device's newer key. The key in the fleet
  * may then be an older one that a thief has.
  */
-const mayHaveLaterKey = ({ device, reading }: ActionContext): boolean =>
+const mayHaveLaterKey = ({ device, reading }: FleetContext): boolean =>
   reading.conflicts.some(({ kind }) => kind === 'passcode' || kind === 'key-history') &&
   (device.keys ?? []).some(({ status }) => status === 'active');
 
@@ -132,7 +133,7 @@ const mayHaveLaterKey = ({ device, reading }: ActionContext): boolean =>
  * does not save the key. After an interruption, the same codes must recover the key without another wait. Setting a
  * new passcode ends that recovery.
  */
-function withoutOwnRecovery(context: ActionContext, method: UnlockInput): ActionContext {
+function withoutOwnRecovery(context: FleetContext, method: UnlockInput): FleetContext {
   const { device, reading } = context;
   const isOnlyOwn = reading.requests.every(({ isOwn, methods }) => isOwn && !methods.includes('passcode'));
   return device.session.memory && 'contactCodes' in method && isOnlyOwn
@@ -141,7 +142,7 @@ function withoutOwnRecovery(context: ActionContext, method: UnlockInput): Action
 }
 
 /** Ends the alert that another device has set this passcode or code: the person knows it, so it is theirs. */
-async function noteKnownMethod({ device, reading }: ActionContext, kind: MethodKind): Promise<void> {
+async function noteKnownMethod({ device, reading }: FleetContext, kind: MethodKind): Promise<void> {
   const { baseline } = device.notes;
   const method = reading.methods.find((candidate) => candidate.kind === kind);
   if (baseline === undefined || method === undefined || kind === 'passkey') return;
@@ -153,7 +154,7 @@ async function noteKnownMethod({ device, reading }: ActionContext, kind: MethodK
  * Makes a recovered key the active one. If the fleet's own keys may be outdated, it stays pending until a
  * refresh. A typed key does not depend on them.
  */
-async function adopt({ device, vault }: ActionContext, key: string, isTyped: boolean): Promise<void> {
+async function adopt({ device, vault }: FleetContext, key: string, isTyped: boolean): Promise<void> {
   const isVerified = isTyped || !vault.learned?.stale.length;
   if (device.currentKey?.key !== key) await device.note({ interrupted: [], resetHandle: undefined });
   await device.updateKeys((keys) =>

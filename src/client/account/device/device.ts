@@ -10,11 +10,13 @@ import { accountState } from '../state/account-state.ts';
 import { isReadingOld } from '../state/refresh-due.ts';
 import type { AccountProblem, AccountState, DeviceFacts } from '../state/types.ts';
 import {
+  activeKeyIn,
   currentKeyIn,
   isCandidate,
   type KeyList,
   publicPartsOf,
   type StoredKey,
+  withFormerKeepers,
   withReportedExposure,
 } from './key-list.ts';
 import type { Notes } from './records.ts';
@@ -77,6 +79,11 @@ export class Device {
     return this.#keys && reading && currentKeyIn(withReportedExposure(this.#keys, report), reading);
   }
 
+  /** Whether only the storage can show that this device's key has ended. A backup must then look there first. */
+  get followsStorage(): boolean {
+    return !this.session.hasFleet || activeKeyIn(this.#keys ?? [])?.keeper === 'storage';
+  }
+
   get facts(): DeviceFacts {
     const notes = this.#notes;
     const { reading, baseline, report, ownGuesses } = notes;
@@ -92,6 +99,7 @@ export class Device {
       ownGuesses: ownGuesses?.run === reading?.passcode?.guessRun ? ownGuesses?.left.length : 0,
       ownResetAtMs: notes.ownReset?.atMs,
       problem: this.#problem,
+      hasStorage: this.session.remote !== undefined,
       isInDoubt: notes.isInDoubt,
       givenOut: notes.givenOut,
       backedUpAtMs: notes.backedUpAtMs,
@@ -134,7 +142,11 @@ export class Device {
     const isComplete = !mayChangeForm && !known.some((stored) => this.#lacksRecipient(stored));
     if (isComplete && isSameList(change(known), known)) return;
     const saved = await record.load();
-    const changed = await this.#withRecipients(change(memory?.attach(saved) ?? saved));
+    const before = memory?.attach(saved) ?? saved;
+    // A device that saves no backup keys never unlocks without its fleet, and so needs no keepers.
+    const changed = await this.#withRecipients(
+      memory ? change(before) : withFormerKeepers(change(before), before),
+    );
     const toSave = memory?.detach(changed, saved, this.#notes) ?? changed;
     if (!isSameList(toSave, saved)) await record.save(toSave);
     this.#keys = memory?.attach(toSave) ?? toSave;

@@ -24,6 +24,9 @@ export interface CancelKey {
   readonly method: string;
 }
 
+/** Who decides whether a key is current. It only ever changes from `storage` to `fleet`. */
+export type Keeper = 'storage' | 'fleet';
+
 export interface StoredKey extends KeyName, Pick<DeviceKey, 'isExposed' | 'isUnfinished'> {
   /** The key's status. An `earlier` key is used only to open backups. */
   readonly status: DeviceKey['status'] | 'earlier';
@@ -43,6 +46,14 @@ export interface StoredKey extends KeyName, Pick<DeviceKey, 'isExposed' | 'isUnf
   readonly isClaim?: boolean | undefined;
   /** True if the backup key is only in memory, and must not be saved. */
   readonly isInMemory?: boolean | undefined;
+  /** Read it with `keeperOf`. A key that was only typed has none. */
+  readonly keeper?: Keeper | undefined;
+  /** Set once the device knows that the key was replaced or turned off. It never backs up with it again. */
+  readonly endedBy?: 'replaced' | 'off' | undefined;
+  /** The ids of the keys that this one has replaced, newest first. */
+  readonly replaces?: readonly string[] | undefined;
+  /** The ids of the keys that the person gave up when they began with this one. */
+  readonly abandoned?: readonly string[] | undefined;
 }
 
 /**
@@ -88,6 +99,27 @@ export const backupKeysIn = (keys: readonly KeyName[]): readonly string[] =>
 /** Tells whether this key can become the active one without an unlock. */
 export const isCandidate = ({ status }: StoredKey): boolean => status === 'pending' || status === 'active';
 
+/** Returns a key's keeper. An account without `remote` does not save it while the key is in use. */
+export const keeperOf = ({ keeper, status }: StoredKey): Keeper | undefined =>
+  keeper ?? (status === 'earlier' ? undefined : 'fleet');
+
+export const activeKeyIn = (keys: KeyList): StoredKey | undefined =>
+  keys.find(({ status }) => status === 'active');
+
+/** Returns the key that the device uses, or has used last. */
+export const lastKeyIn = (keys: KeyList): StoredKey | undefined =>
+  activeKeyIn(keys) ?? keys.find(({ status }) => status === 'replaced');
+
+/** Saves the keeper of each key that has just gone out of use, because its status no longer shows it. */
+export function withFormerKeepers(keys: KeyList, before: KeyList): KeyList {
+  const last = lastKeyIn(before);
+  return keys.map((stored) =>
+    last && keeperOf(stored) === undefined && isSameKey(stored, last)
+      ? { ...stored, keeper: keeperOf(last) }
+      : stored,
+  );
+}
+
 export const currentKeyIn = (keys: KeyList, { owner }: AccountReading): StoredKey | undefined =>
   keys.find((stored) => isCandidate(stored) && publicKeyIn(stored) === owner);
 
@@ -110,11 +142,15 @@ export const publicPartsOf = (keys: KeyList): readonly DeviceKey[] =>
     };
   });
 
-/** Marks as exposed all keys that a lost device may have. This device may not even have seen the latest key yet. */
+/**
+ * Marks as exposed all keys that a lost device may have. This device may not even have seen the latest key yet. A marker
+ * in the storage counts as a report that nobody can withdraw.
+ */
 export function withReportedExposure(keys: KeyList, report: LossReport | undefined): KeyList {
-  if (report === undefined) return keys;
+  const isReported = (stored: StoredKey): boolean =>
+    stored.endedBy !== undefined || (report !== undefined && publicKeyIn(stored) !== report.safeOwner);
   return keys.map((stored) =>
-    isCandidate(stored) && publicKeyIn(stored) !== report.safeOwner ? { ...stored, isExposed: true } : stored,
+    isCandidate(stored) && isReported(stored) ? { ...stored, isExposed: true } : stored,
   );
 }
 
@@ -144,10 +180,14 @@ export const revertKeys = (keys: KeyList, before: KeyList, changed: readonly str
       : stored,
   );
 
-/** Makes this key the active one, or none. The key that was used before becomes an earlier one. */
+/**
+ * Makes this key the active one, or none. The key that was used before becomes an earlier one. So does a pending key of
+ * the storage: its record may still arrive, long after the person has thrown its paper away.
+ */
 export function activate(keys: KeyList, key: string | KeyName | undefined): KeyList {
   const others = keys.map(
-    (stored): StoredKey => (stored.status === 'pending' ? stored : { ...stored, status: 'earlier' }),
+    (stored): StoredKey =>
+      stored.status === 'pending' && stored.keeper !== 'storage' ? stored : { ...stored, status: 'earlier' },
   );
   return key === undefined ? others : withKey(others, key, { status: 'active', unusedAt: undefined });
 }
@@ -174,7 +214,7 @@ function nextStatusOf(
   reading: AccountReading,
 ): StoredKey['status'] {
   if (stored.status === 'active' && stored !== current) return 'replaced';
-  if (stored.status !== 'pending') return stored.status;
+  if (stored.status !== 'pending' || stored.keeper === 'storage') return stored.status;
   if (stored === current) {
     // The setup cannot be finished without the backup key, and a locked passcode can no longer recover it.
     const isLost = !stored.key && !isRecoverable(stored, reading) && isPasscodeLocked(reading);
@@ -211,12 +251,18 @@ export function reconcile(keys: KeyList, reading: AccountReading, isVerified: bo
 export const mergeKeyLists = (first: KeyList, second: KeyList): KeyList => [
   ...first.map((stored) => {
     // The first list may have only the owner key.
-    const { key, sealedKey, isExposed } = second.find((other) => isSameKey(other, stored)) ?? {};
+    const { key, sealedKey, isExposed, keeper, endedBy, replaces, abandoned } =
+      second.find((other) => isSameKey(other, stored)) ?? {};
     return {
+      ...(keeper && { keeper }),
+      ...(endedBy && { endedBy }),
+      ...(replaces && { replaces }),
+      ...(abandoned && { abandoned }),
       ...stored,
       ...(key && { key }),
       ...(sealedKey && { sealedKey }),
       ...(isExposed && { isExposed }),
+      ...(keeper === 'fleet' && { keeper }),
     };
   }),
   ...second.filter((other) => !first.some((stored) => isSameKey(stored, other))),

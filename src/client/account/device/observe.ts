@@ -1,6 +1,7 @@
 /** Updates a device's notes after a read of the account, for the person's alerts and reminders. Pure. */
 import { nextReminder } from '../../vault/passcode/reminders.ts';
 import type { AccountReading } from '../../vault/reading/reading.ts';
+import { remindsOfPrintedKey } from '../state/facts.ts';
 import { baselineOf, compare, type FoundChange } from './baseline.ts';
 import type { Notes } from './records.ts';
 
@@ -77,9 +78,12 @@ function noteRecoveries(
   };
 }
 
-/** Restarts the reminder schedule for each new passcode, whichever device set it. */
-function planReminder({ reminder }: Notes, { methods, readAtMs }: AccountReading): Notes {
-  const passcode = methods.find(({ kind }) => kind === 'passcode')?.id;
+/** Restarts the reminder schedule for each new passcode, whichever device set it. Without one, it follows the printed key. */
+function planReminder({ reminder }: Notes, reading: AccountReading): Notes {
+  const { methods, readAtMs, owner } = reading;
+  const passcode = remindsOfPrintedKey(reading)
+    ? `printed key ${owner}`
+    : methods.find(({ kind }) => kind === 'passcode')?.id;
   if (passcode === undefined || passcode === reminder?.passcode) return {};
   return { reminder: { ...nextReminder(readAtMs), passcode, wrongAnswers: 0 } };
 }

@@ -6,7 +6,7 @@ import { parseRecord, serialiseRecord, type TextStorage } from '../../vault/devi
 import type { Reminder } from '../../vault/passcode/reminders.ts';
 import type { AccountReading, MethodKind } from '../../vault/reading/reading.ts';
 import type { Baseline } from './baseline.ts';
-import type { KeyList, LossReport, StoredKey } from './key-list.ts';
+import type { Keeper, KeyList, LossReport, StoredKey } from './key-list.ts';
 
 const flag = v.optional(v.boolean());
 const digits = v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/));
@@ -24,6 +24,10 @@ const storedKey = {
   recipient: v.optional(v.string()),
   sealedKey: v.optional(v.string()),
   isClaim: flag,
+  keeper: v.optional(v.picklist(['storage', 'fleet'])),
+  endedBy: v.optional(v.picklist(['replaced', 'off'])),
+  replaces: v.optional(v.array(v.string())),
+  abandoned: v.optional(v.array(v.string())),
 };
 
 /** The key list as it is stored. Keys without a private part stand apart, because release 0.9 takes them for damage. */
@@ -115,16 +119,31 @@ export class KeyRecord {
 }
 
 interface PasscodeReminder extends Reminder {
-  /** The id of the passcode that the reminder asks for. */
+  /** The id of the passcode that the reminder asks for, or else a name for the printed key. */
   readonly passcode: string;
   /** The wrong answers since the last right one. */
   readonly wrongAnswers: number;
   readonly wrongAtMs?: number;
 }
 
+/** A recovery method that the person can show they still have. */
+export type ProofKind = MethodKind | 'printed-key';
+
 /** A device's saved state besides its keys. If it is lost, the device asks the fleet, and may repeat an alert. */
 export interface Notes {
   readonly reading?: AccountReading | undefined;
+  /** The fleet's own last answer, if `reading` is not just that. */
+  readonly fleetReading?: AccountReading | undefined;
+  /** Names the state of the device's history, which must keep its name when a fleet is added. By default `reading.account`. */
+  readonly stateId?: Id | undefined;
+  /** When the person asked to start over, while the storage decides. */
+  readonly startOverAtMs?: number | undefined;
+  /** The ids of the passkeys that this device has added to the storage, or removed from it. */
+  readonly ownPasskeys?: readonly Id[] | undefined;
+  /** Names the key, and its earlier keys, once the fleet's key history has them. */
+  readonly keyHistory?: string | undefined;
+  /** The keeper of the key that a sign-out has removed. The app may not have deleted its data yet. */
+  readonly signedOutOf?: Keeper | undefined;
   /** The hash of the profile under which the account was read. */
   readonly profile?: Id | undefined;
   /** The digest of the fleet entry under which the account was read. */
@@ -158,10 +177,15 @@ export interface Notes {
   readonly knownRecoveries?: readonly string[] | undefined;
   readonly reminder?: PasscodeReminder | undefined;
   /** When the person last entered a passcode or a code, or used a passkey, and for which owner key. */
-  readonly proof?: { readonly method: MethodKind; readonly owner: string; readonly atMs: number } | undefined;
+  readonly proof?: { readonly method: ProofKind; readonly owner: string; readonly atMs: number } | undefined;
   readonly secondMethodPutOffAtMs?: number | undefined;
   /** The id of the recovery code that the person was last asked to confirm replacing. */
   readonly questionedCode?: string | undefined;
+}
+
+/** Returns what the fleet has last answered. */
+export function fleetReadingIn({ fleetReading, reading }: Notes): AccountReading | undefined {
+  return reading?.source === undefined ? reading : fleetReading;
 }
 
 const NOTES_VERSION = 1;

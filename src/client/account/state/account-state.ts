@@ -1,7 +1,7 @@
 /** Computes the screen and its actions from an `AccountReading`, and from what the device knows. Pure. */
 import type { AccountReading } from '../../vault/reading/reading.ts';
 import { alertsOf } from './alerts.ts';
-import { currentKeyOf, isPasscodeLocked, usedKeyOf } from './facts.ts';
+import { countMethods, currentKeyOf, isPasscodeLocked, usedKeyOf } from './facts.ts';
 import type {
   AccountAction,
   AccountAlert,
@@ -38,17 +38,19 @@ export function accountState(
   const { problem } = device;
   const screen = screenOf(reading, device, nowMs);
   const alerts = reading ? alertsOf(reading, device, screen, nowMs) : [];
-  const { methods = [], passcode, resetAtMs } = reading ?? {};
+  const { methods = [], passcode, resetAtMs, source, hasPrintedKey } = reading ?? {};
   const isWaiting = passcode?.retryAtMs !== undefined && passcode.retryAtMs > nowMs;
   const key = reading && usedKeyOf(reading, device, screen);
   return {
     screen,
     alerts,
-    actions: actionsOn(screen, alerts, methods, key),
+    actions: actionsOn(screen, alerts, reading, key, device),
     canBackUp: key !== undefined && reading !== undefined && canBackUp(reading, key),
     ...(key?.needsUnlock && { needsUnlock: true }),
     ...(reading?.owner && { owner: reading.owner }),
     methods,
+    ...(hasPrintedKey !== undefined && { hasPrintedKey }),
+    ...(source && { source }),
     ...(passcode?.state === 'usable' && { guessesLeft: passcode.guessesLeft }),
     ...(isWaiting && { retryAtMs: passcode.retryAtMs }),
     ...(screen.startsWith('reset') && resetAtMs !== undefined && { resetAtMs }),
@@ -69,12 +71,13 @@ function screenOf(reading: AccountReading | undefined, device: DeviceFacts, nowM
 
 /** @param key the account's key, if this device has it */
 function screenByReading(reading: AccountReading, key: DeviceKey | undefined, nowMs: number): AccountScreen {
-  const hasMethod = reading.methods.length > 0;
+  const hasMethod = countMethods(reading) > 0;
   const resetScreen = resetScreenOf(reading, nowMs);
   if (key !== undefined) {
     // An interrupted `turnOn` leaves a key without a method.
     if (key.status !== 'active' && !hasMethod) return 'off';
-    return key.needsUnlock && resetScreen ? resetScreen : 'on';
+    const mayReset = key.needsUnlock || (key.isExposed && reading.source === 'storage');
+    return mayReset && resetScreen ? resetScreen : 'on';
   }
   if (reading.isEmpty) return 'off';
   if (resetScreen !== undefined) return resetScreen;
@@ -97,20 +100,28 @@ function canBackUp(reading: AccountReading, key: DeviceKey): boolean {
   // A passcode whose record is lost may work again if the record comes back.
   const mayGetKey =
     !(key.needsUnlock || key.isInMemory) || reading.hasSecrets || reading.passcode?.isRecordLost;
-  return reading.methods.length > 0 || (isPasscodeLocked(reading) && Boolean(mayGetKey));
+  return countMethods(reading) > 0 || (isPasscodeLocked(reading) && Boolean(mayGetKey));
+}
+
+/** Tells whether an action of the screen `on` can work. Some need a fleet that this app lacks. */
+function isPossible(action: AccountAction, { source, fleetHas, isDeposited }: AccountReading): boolean {
+  if (action === 'changePasscode') return source !== 'storage' || fleetHas !== undefined;
+  return action !== 'turnOff' || !isDeposited;
 }
 
 function actionsOn(
   screen: AccountScreen,
   alerts: readonly AccountAlert[],
-  methods: AccountState['methods'],
+  reading: AccountReading | undefined,
   key: DeviceKey | undefined,
+  { keys, hasStorage }: DeviceFacts,
 ): readonly AccountAction[] {
-  const all = [...ACTIONS[screen]];
-  if (screen === 'on') {
+  const all = ACTIONS[screen].filter((action) => reading === undefined || isPossible(action, reading));
+  if (screen === 'unavailable' && keys !== undefined && hasStorage) all.push('unlock');
+  if (screen === 'on' && reading !== undefined) {
     if (key?.needsUnlock) all.push(...ACTIONS['needs-unlock']);
-    else if (methods.some(({ kind }) => kind === 'passcode')) all.push('checkPasscode');
-    if (methods.length > 1) all.push('removeMethod');
+    else if (reading.methods.some(({ kind }) => kind === 'passcode')) all.push('checkPasscode');
+    if (countMethods(reading) > 1) all.push('removeMethod');
   }
   all.push(...alerts.flatMap(({ actions }) => actions), 'refresh', 'signOut');
   return [...new Set(all)];

@@ -1,33 +1,11 @@
 /** Lists the alerts that need the person's attention, the most urgent first. Pure. */
 import { DAY_MS, HOUR_MS } from '#protocol/base';
 import type { AccountReading, RequestReading } from '../../vault/reading/reading.ts';
-import { currentKeyOf, isPasscodeLocked, isRecent, isReminderDue, usedKeyOf } from './facts.ts';
-import { describeAlert } from './messages.ts';
-import type {
-  AccountAction,
-  AccountAlert,
-  AccountScreen,
-  AlertDetails,
-  DeviceFacts,
-  DeviceKey,
-} from './types.ts';
-
-interface AlertInput {
-  readonly reading: AccountReading;
-  readonly device: DeviceFacts;
-  readonly screen: AccountScreen;
-  /** The current key, if this device uses it. */
-  readonly key: DeviceKey | undefined;
-  readonly nowMs: number;
-}
-
-/** An alert without its text. `cause` distinguishes one occurrence from the next. */
-interface AlertCondition {
-  readonly details: AlertDetails;
-  readonly cause?: string | undefined;
-  readonly isUrgent: boolean;
-  readonly actions: readonly AccountAction[];
-}
+import type { AlertCondition, AlertInput } from './alert-rule.ts';
+import { countMethods, currentKeyOf, isPasscodeLocked, isRecent, isReminderDue, usedKeyOf } from './facts.ts';
+import { describeAlert, describeWithoutFleet } from './messages.ts';
+import { addedFleet, otherKeyInStorage, printedKeyReminder } from './storage-alerts.ts';
+import type { AccountAction, AccountAlert, AccountScreen, DeviceFacts } from './types.ts';
 
 /** The rules that find alerts, in the order in which they are shown. Urgent alerts come before all others. */
 const RULES: readonly ((input: AlertInput) => readonly AlertCondition[])[] = [
@@ -38,6 +16,8 @@ const RULES: readonly ((input: AlertInput) => readonly AlertCondition[])[] = [
   otherKey,
   missingKey,
   unfinishedRotation,
+  addedFleet,
+  otherKeyInStorage,
   keyGivenOut,
   methodChanges,
   lockedOut,
@@ -46,6 +26,7 @@ const RULES: readonly ((input: AlertInput) => readonly AlertCondition[])[] = [
   fleetKeys,
   leftSoftwareFleet,
   passcodeReminder,
+  printedKeyReminder,
   noSecondMethod,
 ];
 
@@ -60,7 +41,8 @@ export function alertsOf(
     .map(({ details, cause, ...rest }) => ({
       ...details,
       id: cause === undefined ? details.kind : `${details.kind} ${cause}`,
-      message: describeAlert(details, screen, nowMs, key?.needsUnlock),
+      message:
+        describeWithoutFleet(details, reading) ?? describeAlert(details, screen, nowMs, key?.needsUnlock),
       ...rest,
     }))
     // Ignore `no-second-method` in the dismissed list, where release 0.8 saved it. Dismissal only postpones it.
@@ -70,9 +52,10 @@ export function alertsOf(
 
 /** Returns these actions if the device has the key, and otherwise the action with which it can get the key. */
 function actionsNeedingKey(
-  { screen, device, key }: AlertInput,
+  { screen, device, key, reading }: AlertInput,
   ...actions: readonly AccountAction[]
 ): readonly AccountAction[] {
+  if (key !== undefined && reading.source === 'storage' && screen === 'reset-ready') return ['finishReset'];
   if (key !== undefined) return actions;
   if (screen === 'off') return ['turnOn'];
   return device.isInDoubt ? ['refresh'] : ['unlock'];
@@ -184,6 +167,14 @@ function missingKey(input: AlertInput): readonly AlertCondition[] {
   ];
 }
 
+function rotationActions(
+  { source, isDeposited }: AccountReading,
+  needsNewKey: boolean,
+): readonly AccountAction[] {
+  if (needsNewKey) return isDeposited ? ['requestReset'] : ['reportLostDevice'];
+  return source === 'storage' ? ['refresh'] : ['finishRotation', 'reportLostDevice'];
+}
+
 function unfinishedRotation(input: AlertInput): readonly AlertCondition[] {
   const { owner, rotation, otherOwners } = input.reading;
   // People often report a loss on a new device, which has no key yet.
@@ -193,9 +184,7 @@ function unfinishedRotation(input: AlertInput): readonly AlertCondition[] {
   if (!isExposed && !isUnfinished && rotation !== 'interrupted' && otherOwners.length === 0) return [];
   const needsNewKey = isExposed === true || rotation === 'none';
   const isLeftover = !isExposed && rotation === 'none' && otherOwners.length > 0;
-  const next: readonly AccountAction[] = needsNewKey
-    ? ['reportLostDevice']
-    : ['finishRotation', 'reportLostDevice'];
+  const next = rotationActions(input.reading, needsNewKey);
   // Offer `unlock` too: the leftover method may be the only way to recover its key, which a rotation then
   // preserves.
   const actions = isLeftover
@@ -239,7 +228,7 @@ function lockedOut({ reading, screen, key }: AlertInput): readonly AlertConditio
         actions: isStranded ? lastResorts : ['changePasscode'],
       },
     ];
-  if (reading.methods.length > 0) return [];
+  if (countMethods(reading) > 0) return [];
   return [
     {
       details: { kind: 'no-recovery-method' },
@@ -323,8 +312,9 @@ function passcodeReminder({
 }
 
 function noSecondMethod({ reading, device, screen, nowMs }: AlertInput): readonly AlertCondition[] {
-  const [only, ...others] = reading.methods;
-  if (screen !== 'on' || only === undefined || others.length > 0 || isPasscodeLocked(reading)) return [];
+  const [only] = reading.methods;
+  if (screen !== 'on' || only === undefined || countMethods(reading) > 1 || isPasscodeLocked(reading))
+    return [];
   if (isRecent(device.secondMethodPutOffAtMs, nowMs)) return [];
   // A new recovery code would only replace the one that the person has saved.
   const hasCode = only.kind === 'recovery-code';

@@ -22,6 +22,14 @@ export const usedKeyOf = (
 ): DeviceKey | undefined =>
   screen === 'on' || screen.startsWith('reset') ? currentKeyOf(reading, device) : undefined;
 
+/** Counts the recovery methods, with the printed key. */
+export const countMethods = ({ methods, hasPrintedKey }: AccountReading): number =>
+  methods.length + (hasPrintedKey ? 1 : 0);
+
+/** Tells whether reminders ask for the printed key, because the account has no passcode. */
+export const remindsOfPrintedKey = ({ hasPrintedKey, passcode }: AccountReading): boolean =>
+  hasPrintedKey === true && passcode === undefined;
+
 /** Tells whether the account has a passcode that the person chose, but that can no longer recover the key. */
 export const isPasscodeLocked = ({ passcode }: AccountReading): boolean =>
   passcode !== undefined && passcode.state !== 'usable' && passcode.state !== 'stand-in';

@@ -1,5 +1,5 @@
 /** The English texts of alerts. Each names the thing, gives the date, and offers the action. Pure. */
-import type { MethodKind } from '../../vault/reading/reading.ts';
+import type { AccountReading, MethodKind } from '../../vault/reading/reading.ts';
 import type { AccountScreen, AlertDetails } from './types.ts';
 
 type Details<Kind> = Extract<AlertDetails, { kind: Kind }>;
@@ -56,7 +56,28 @@ const FIXED_MESSAGES = {
     'Backups are paused, because nothing would open them on a new device. Add a recovery code or a passkey, or choose a passcode.',
   'outdated-fleet-keys':
     'You can restore your backups. New ones are paused until the service’s keys can be verified.',
+  'printed-key-reminder':
+    'Do you still have your printed key? Enter it to check. If it is lost, replace your key while this device has it.',
+  'other-key':
+    'Your storage has backups of another key, so space may not be freed. If you made that key on another device, use the same printed key on both. If not, change your account’s password, and enter no key that somebody else gives you.',
+  'passcode-available': 'You can now choose a passcode, which opens your backups without the printed key.',
+  'fleet-has-other-key':
+    'Somebody has set a passcode for another key. If that was you, unlock with it. If not, change your account’s password, and choose your own passcode.',
 } as const;
+
+/** Returns an alert's message for an account in which the storage decides, if it differs from the usual one. */
+export function describeWithoutFleet(
+  alert: AlertDetails,
+  { source, isDeposited }: AccountReading,
+): string | undefined {
+  if (source !== 'storage' || alert.kind !== 'unfinished-rotation') return undefined;
+  if (!alert.needsNewKey)
+    return 'Your new key is in use, but your other devices have not been told yet. This will be tried again.';
+  const nextStep = isDeposited
+    ? 'Update this app to replace it, or start over.'
+    : 'Make a new printed key to replace it.';
+  return `Backups are paused, because a lost device may have your key. ${nextStep}`;
+}
 
 /** @param needsUnlock whether the device has only the owner key */
 export function describeAlert(

@@ -101,6 +101,14 @@ export type AlertDetails =
   | { readonly kind: 'left-software-fleet' }
   /** It is time for the person to show that they remember the passcode. */
   | { readonly kind: 'passcode-reminder' }
+  /** It is time for the person to show that they still have the printed key. */
+  | { readonly kind: 'printed-key-reminder' }
+  /** The storage has backups of another key, as after two devices were turned on at once. Both keys go on. */
+  | { readonly kind: 'other-key' }
+  /** The app has got a fleet, so the person can set a passcode. */
+  | { readonly kind: 'passcode-available' }
+  /** The fleet has another key than this device, whose own key is not deposited yet. Backups go on. */
+  | { readonly kind: 'fleet-has-other-key' }
   /** The passcode can no longer recover the key. */
   | { readonly kind: 'passcode-locked' }
   /** The account has neither a passcode that the person chose nor another method, so backups are paused. */
@@ -151,7 +159,7 @@ export interface AccountState {
   readonly alerts: readonly AccountAlert[];
   /** The actions that are available on this screen. */
   readonly actions: readonly AccountAction[];
-  /** Whether `prepareBackup` gives a key. If the screen is `on` and this is false, an alert says why. */
+  /** Whether this device may back up. If the screen is `on` and this is false, an alert says why. */
   readonly canBackUp: boolean;
   /**
    * Set if the device has only the owner key of the current key. It can then back up, cancel, remove a method and turn
@@ -162,13 +170,20 @@ export interface AccountState {
   readonly owner?: string;
   /** The recovery methods that open the current key now. A locked passcode is not among them. */
   readonly methods: readonly AccountMethod[];
+  /** Whether a printed key opens the backups. It is a recovery method that `methods` does not list. */
+  readonly hasPrintedKey?: boolean;
+  /**
+   * Who decides which key is current. With `storage`, a new key is a printed key. With `fleet`, it gets a passcode.
+   * If it is absent, the fleet decides.
+   */
+  readonly source?: 'storage' | 'fleet';
   /** The guesses left at the passcode, at least 1. Set exactly if `methods` has a passcode. */
   readonly guessesLeft?: number;
   /** When the next guess at the passcode is allowed. Set only while it must wait. */
   readonly retryAtMs?: number;
   /** When the reset can be finished. Set on the screens `reset-pending` and `reset-ready`. */
   readonly resetAtMs?: number;
-  /** When the fleet last answered. */
+  /** When the fleet last answered, or the storage in an account without one. */
   readonly checkedAtMs?: number;
   /** Set if the last try to reach the fleet or the key store failed. Other fields date from `checkedAtMs`. */
   readonly problem?: AccountProblem;
@@ -202,6 +217,8 @@ export interface DeviceKey {
 export interface DeviceFacts {
   /** The device's keys. Undefined if the key store cannot be read. */
   readonly keys: readonly DeviceKey[] | undefined;
+  /** The device can look into the storage, so a printed key unlocks without the fleet. */
+  readonly hasStorage?: boolean | undefined;
   /** A change of the key began after the reading, so the reading no longer says which key is current. */
   readonly isInDoubt?: boolean | undefined;
   /** The person reported a lost device here, and this device has not generated the account's key since then. */

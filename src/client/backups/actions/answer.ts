@@ -213,6 +213,7 @@ const deleteOtherKeyBackups: AnswerHandler = async (context, alert, permission) 
   const keyIds = await requireOtherKeysGivenUp(context, remote, permission.accept);
   permission.requirePerson();
   if (keyIds.length > 0) await remote.history.deleteHistory({ keyId: keyIds, ...context.control });
+  await context.removeKeyObjects(keyIds);
   return retry(context, alert, permission);
 };
 

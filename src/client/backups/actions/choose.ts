@@ -48,7 +48,7 @@ async function chooseBackup(
   { accept, wantsOther, wantsIntact }: RestoreRequest,
 ): Promise<SnapshotSource> {
   const all = await listBackups(context);
-  if (!['on', 'off'].includes(context.account.state.screen)) refuse('no-key', 'Unlock your backups first.');
+  if (!(await context.mayRestore())) refuse('no-key', 'Unlock your backups first.');
   const { last, mark, otherBackup, proposed } = context.record;
   const nowMs = context.clock();
   const isOwn = ({ entry }: SnapshotSource): boolean =>
@@ -65,13 +65,16 @@ async function chooseBackup(
   const isOnly = (wantsOther ? others : all).length === 1 && !first.info.earlierKey && !first.info.isCorrupt;
   // The person's confirmation covers only the snapshot that the question named. Another device may have backed up
   // since.
-  if (isOnly || (accept?.includes('several-backups') && proposed === first.entry.id)) return first;
+  const mayHaveNewer = (await context.isKeyUnconfirmed()) && (await first.remote.catalogue()).mayBeReplaced;
+  if ((isOnly && !mayHaveNewer) || (accept?.includes('several-backups') && proposed === first.entry.id))
+    return first;
   await context.update(() => ({ proposed: first.entry.id }), true);
   const subject = {
     proposal: first.info,
     choices: all.map(({ info }) => ({ ...info, isProposed: info === first.info })),
   };
-  return ask('several-backups', questionAbout(first, all, nowMs), accept, subject);
+  const warning = mayHaveNewer ? 'There may be newer backups with another key. ' : '';
+  return ask('several-backups', warning + questionAbout(first, all, nowMs), accept, subject);
 }
 
 /** Returns the requested snapshot, or that of an unfinished restore, or else one of the devices' backups. */

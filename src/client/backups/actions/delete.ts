@@ -1,6 +1,6 @@
 /** Deletes one device's backup, or turns backups off and deletes everything. */
 import { fail, systemRandom, toHex } from '#protocol/base';
-import { turnOff } from '../../account/actions/turn-off.ts';
+import { turnOff } from '../../account/actions/by-source.ts';
 import { BackupAccount } from '../../account/backup-account.ts';
 import { type ActionResult, EarlyResult, STATE_CHANGED } from '../../account/results.ts';
 import { betweenReadings } from '../../account/runner.ts';
@@ -61,6 +61,7 @@ export async function deleteBackup(
     const keyId = await requireOtherKeysGivenUp(context, remote, accept);
     requirePerson();
     await remote.history.deleteHistory({ keyId, ...context.control });
+    await context.removeKeyObjects(keyId);
     return { kind: 'done', message: 'The backups of your old key are deleted.' };
   }
   const { name, question, ids } = planDeletion(context, catalogue, target);
@@ -143,10 +144,11 @@ export async function deleteEverything(
   requirePerson();
   const { signal } = context.control;
   const result = await BackupAccount.runnerOf(context.account).run(['delete all backups'], signal, (device) =>
-    betweenReadings(device, signal, (account) => turnOff(account, { accept }, requirePerson)),
+    betweenReadings(device, signal, (account) => turnOff(account, { accept }, requirePerson, true)),
   );
   if (result.kind !== 'done') return result;
   await emptyStorage(context);
+  await context.removeKeyObjects();
   if (!isForeign(context.record, context.owner))
     await context.update((record) => clearedFor(record, context.owner));
   await markTurnedOff(context);

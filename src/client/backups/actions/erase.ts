@@ -148,6 +148,7 @@ export async function erase(
   // Just after a restore, or a transfer by the system, only this backup shows where the data comes from.
   await requireOtherDevicesGivenUp(remote, latest.id, accept);
   if (otherKeys.length > 0) await remote.history.deleteHistory({ keyId: otherKeys, ...context.control });
+  await context.removeKeyObjects(otherKeys);
 
   // Drop unfinished uploads: an interrupted erasure leaves a partial copy, which no later erasure can use.
   await prune(context, remote, { dropUnfinished: true });

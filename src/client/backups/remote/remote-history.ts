@@ -1,6 +1,7 @@
 /** Wraps a `History` for one `Backups` call. It uses the account's key, and can pin snapshots against pruning. */
 import { fail } from '#protocol/base';
-import type { BackupAccount } from '../../account/backup-account.ts';
+import { BackupAccount } from '../../account/backup-account.ts';
+import { keysReplacedBy } from '../../account/device/replaced-keys.ts';
 import { type Catalogue, nextSequence, readCatalogue } from '../../history/catalogue.ts';
 import { begin, type History, historyOver, type Setups, setupsOf } from '../../history/history.ts';
 import { requireConfirmedKey } from '../../history/key-check.ts';
@@ -25,7 +26,11 @@ function vaultOf(account: BackupAccount, key: string): NonNullable<HistoryOption
       if (screen === 'off') return 'nothing';
       return screen === 'on' && (await account.keysForRestore())[0] === key ? 'current' : 'replaced';
     },
-    earlierKeys: async (_, call) => (await account.vault(call)).earlierKeys(key, call),
+    async earlierKeys(_, call) {
+      const { followsStorage, keys = [] } = await BackupAccount.runnerOf(account).peek();
+      const inFleet = followsStorage ? [] : await (await account.vault(call)).earlierKeys(key, call);
+      return [...new Set([...inFleet, ...keysReplacedBy(keys, key)])];
+    },
   };
 }
 

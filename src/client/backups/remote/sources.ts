@@ -104,7 +104,8 @@ export const listSnapshots = async (context: BackupsContext): Promise<SnapshotSo
 export async function listBackups(context: BackupsContext): Promise<SnapshotSource[]> {
   const histories = await findHistories(context);
   const [first] = histories;
-  if (first?.isCurrent && first.catalogue.mayBeReplaced) refuseUnknownKey(first.catalogue);
+  if (first?.isCurrent && first.catalogue.mayBeReplaced && !(await context.isKeyUnconfirmed()))
+    refuseUnknownKey(first.catalogue);
   return sourcesIn(histories, backupsIn).map((source) => ({
     ...source,
     info: withOwnMarked(context.record, source.info),
@@ -162,7 +163,8 @@ export async function* snapshotsFor(context: BackupsContext, id: string): AsyncG
   // Require the current key: without it, a snapshot that does not open may well be intact.
   const [current] = histories;
   if (!current?.isCurrent) refuse('no-key', 'Unlock your backups first.');
-  if (current.catalogue.mayBeReplaced) refuseUnknownKey(current.catalogue);
+  if (current.catalogue.mayBeReplaced && !(await context.isKeyUnconfirmed()))
+    refuseUnknownKey(current.catalogue);
   const relatives = relativesOf(context, current.catalogue, id);
   for (const other of sources.filter(({ entry }) => relatives.has(entry.id) && entry.status === 'ok')) {
     const snapshot = await openSource(context, other);

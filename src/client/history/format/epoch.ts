@@ -70,6 +70,11 @@ export class Epoch {
     return `${id}.${toHex(this.#derive(`tombstone ${id}`, 16))}`;
   }
 
+  /** Returns the tag that ends the name of an object in `keys/`. */
+  accountTag(stem: string): string {
+    return toHex(this.#derive(`account ${stem}`, 16));
+  }
+
   /** The name of the marker that shows devices with an earlier key that this key exists. */
   get keyMarker(): string {
     return `${this.#zeroId}.key`;

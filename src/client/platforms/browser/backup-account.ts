@@ -9,7 +9,7 @@ import { Database } from './stores.ts';
  * Opens an account with a browser's defaults. In a browser, `@holdfast/client` exports this function as
  * `openBackupAccount`. It connects with this module's `connect`. By default the keys are in IndexedDB, where any
  * script of your origin can read them.
- * @param options the profile, the person's id, and the login
+ * @param options the person's id; and `remote`, or the profile and the login, or all three
  * @returns the account; keep it while this person is signed in
  * @throws `configuration` without a `userId`
  * @example

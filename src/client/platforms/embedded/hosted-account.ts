@@ -24,7 +24,7 @@ export type Passkeys = NonNullable<BackupAccountOptions['passkeys']>;
 export class HostedAccount {
   readonly account: MobileBackupAccount;
   readonly reporter: StateReporter<AccountState>;
-  readonly #options: MobileAccountOptions & { passkeys?: Passkeys };
+  readonly #options: MobileAccountOptions & { passkeys?: Passkeys | undefined };
   readonly #stores: readonly ClosableStorage[];
 
   /**
@@ -33,7 +33,7 @@ export class HostedAccount {
    */
   constructor(platform: MobilePlatform, { onState, keyStore: given, ...options }: HostedAccountOptions) {
     const { folder, profile } = options;
-    parseProfile(profile);
+    if (profile !== undefined) parseProfile(profile);
     const storage = closable(vaultStorageIn(platform.files, folder));
     const keyStore = closable(given);
     this.#options = options;

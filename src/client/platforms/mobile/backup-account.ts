@@ -8,10 +8,16 @@ import { changes } from '../../vault/connection.ts';
 import type { CallOptions } from '../../vault/results.ts';
 import { type MobileBackupsOptions, openMobileBackups } from './backups.ts';
 import { type MobileVault, rootIn } from './connect.ts';
+import { type ServerOptions, serverStorageOn } from './history-settings.ts';
 import type { MobilePlatform } from './platform.ts';
 
 /** Options of `openBackupAccount` on a phone. */
-export interface MobileAccountOptions extends Omit<BackupAccountOptions, 'fetch' | 'primitives' | 'storage'> {
+export interface MobileAccountOptions
+  extends Omit<BackupAccountOptions, 'fetch' | 'primitives' | 'storage' | 'remote' | 'stateFolder'> {
+  /** Where your app's server runs `historyHandler`. With it, the account needs no fleet. Keep passing it after you have added one. */
+  readonly url?: ServerOptions['url'];
+  /** Gives the headers of this person's login, for that server. */
+  readonly headers?: ServerOptions['headers'];
   /** The folder for this device's state. Keep it out of the system's cloud backup. */
   readonly folder: string;
 }
@@ -40,11 +46,25 @@ interface MobileAccountPlatform extends Pick<AccountPlatform, 'storage' | 'keySt
   connect(options: ConnectOptions): Promise<MobileVault>;
 }
 
+/** Turns the address of the app's server into the account's `remote`. */
+function withRemote(options: MobileAccountOptions, device: MobilePlatform): BackupAccountOptions {
+  if (options.url === undefined) return options;
+  const { url, headers, ...rest } = options;
+  return {
+    ...rest,
+    remote: serverStorageOn(device, { url, ...(headers && { headers }) }),
+    // A native app sets its passkey callbacks for each action.
+    get passkeys() {
+      return options.passkeys;
+    },
+  };
+}
+
 export function openMobileAccount(
   options: MobileAccountOptions,
   { device, ...platform }: MobileAccountPlatform,
 ): MobileBackupAccount {
-  const account = new BackupAccount(options, async () => {
+  const account = new BackupAccount(withRemote(options, device), async () => {
     // Install the native primitives now: computing a state derives public keys even before any connection, which is
     // slow without a JIT.
     (await changes()).usePrimitives(device.primitives);

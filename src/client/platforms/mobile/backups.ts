@@ -6,8 +6,10 @@ import { absolutePath, fileSystemOf } from './files.ts';
 import { historyStateOn, type ServerOptions, serverStorageOn } from './history-settings.ts';
 import type { MobilePlatform } from './platform.ts';
 
-/** Options of `openBackups` on a phone. Paths are absolute, or `file:` URLs. */
-export interface MobileBackupsOptions extends Omit<BackupsOptions, 'account' | 'remote'>, ServerOptions {}
+/** Options of `openBackups` on a phone. Paths are absolute, or `file:` URLs. `url` and `headers` are by default the account's. */
+export interface MobileBackupsOptions
+  extends Omit<BackupsOptions, 'account' | 'remote'>,
+    Partial<ServerOptions> {}
 
 /** Removes `.` and `..`, because `Backups` compares paths as strings. */
 function locate(path: string, base?: string): string {
@@ -36,7 +38,7 @@ export function openMobileBackups(
       ...common,
       compressFiles,
       account,
-      remote: serverStorageOn(platform, { url, ...(headers && { headers }) }),
+      remote: url === undefined ? undefined : serverStorageOn(platform, { url, ...(headers && { headers }) }),
     },
     {
       locate,

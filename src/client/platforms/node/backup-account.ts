@@ -1,5 +1,6 @@
 /** `openBackupAccount` with the defaults of Node. */
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import { fail } from '#protocol/base';
 import { BackupAccount } from '../../account/backup-account.ts';
 import { SharedStore } from '../../account/device/shared-store.ts';
 import type { BackupAccountOptions } from '../../account/options.ts';
@@ -10,19 +11,32 @@ import { defaultFolder, fileStorage } from './files.ts';
  * Opens an account with Node's defaults. On Node, `@holdfast/client` exports this function as `openBackupAccount`.
  * It connects with this module's `connect`. By default the keys are in `holdfast-client/keys` in the user's
  * application state folder, unencrypted, in files that only that user can read. Each service has its own key list
- * there.
- * @param options the profile or the path of its file, the person's id, and the login
+ * there. The option `stateFolder` names another folder.
+ * @param options the person's id; and `remote`, or the profile (or the path of its file) and the login, or all three
  * @returns the account; keep it while this person is signed in
  * @throws `configuration` without a `userId`
  * @example
  * const account = openBackupAccount({ profile: 'profile.json', userId: name, login: () => login() });
  */
 export function openBackupAccount(options: BackupAccountOptions): BackupAccount {
-  return new BackupAccount(options, async () => ({
-    profile: (await readProfile(options.profile)).profile,
-    storage: fileStorage(defaultFolder()),
-    keyStore: fileStorage(join(defaultFolder(), 'keys')),
-    share: (stores) => new SharedStore(stores),
-    connect,
-  }));
+  const { profile, stateFolder, keyStore, storage: ownStorage } = options ?? {};
+  const own = stateFolder === undefined ? undefined : resolve(stateFolder);
+  const account = new BackupAccount(options, async () => {
+    const folder = own ?? defaultFolder();
+    const storage = fileStorage(folder);
+    return {
+      profile: profile === undefined ? undefined : (await readProfile(profile)).profile,
+      storage,
+      keyStore: fileStorage(join(folder, 'keys')),
+      share: (stores) => new SharedStore(stores),
+      connect: (connecting) => connect(own === undefined ? connecting : { storage, ...connecting }),
+    };
+  });
+  // All of a user's programs share the default folder, and only a profile tells two apps' users apart.
+  if (profile === undefined && own === undefined && !(keyStore && ownStorage))
+    fail(
+      'configuration',
+      'without a profile, pass "stateFolder": a folder of your app for the keys of this device',
+    );
+  return account;
 }

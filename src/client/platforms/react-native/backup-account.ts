@@ -17,7 +17,7 @@ export interface ReactNativeAccountOptions extends MobileAccountOptions {
 /**
  * Opens an account as `openBackupAccount` of `@holdfast/client` does, with native cryptography. The keys are in
  * expo-secure-store, where a background task can read them after the first unlock. That is untried on a device.
- * @param options the profile, the person's id, the login, a folder, and the libraries
+ * @param options the person's id, a folder and the libraries; and your server's `url`, or the profile and the login, or all
  * @returns the account, which also opens backups. Keep it while this person is signed in.
  * @throws `configuration` without a `userId`, or if a library is missing
  */

@@ -289,7 +289,7 @@ export function activeMethodOf(method: RecoveryMethodId, registration: Registrat
 /**
  * Validates a passkey's name. Call it first, because a passkey that is refused later stays on the authenticator.
  */
-function requireFreeName(name: string, existing: readonly Passkey[]): void {
+export function requireFreeName(name: string, existing: readonly { readonly name?: string }[]): void {
   const length = utf8(name).length;
   if (length === 0 || length > NAME_BYTES_MAX)
     fail('malformed', `a passkey needs a name of at most ${NAME_BYTES_MAX} bytes`, { got: length });

@@ -84,8 +84,24 @@ export interface RequestReading {
   readonly isOwn: boolean;
 }
 
-/** An account as its fleets showed it at one time. */
-export interface AccountReading {
+/** What the storage adds to a reading. Only an account with `remote`, or one that was unlocked during an outage, has it. */
+export interface StorageReading {
+  /** Who decides which key is current. */
+  readonly source?: 'storage' | 'fleet';
+  /** Whether a printed key opens the backups. It is a recovery method that `methods` does not list. */
+  readonly hasPrintedKey?: boolean;
+  /** A digest of the ids of other keys in the storage. Absent if there are none. */
+  readonly otherKeys?: string;
+  /** What the fleet has, while the storage decides in an app with a profile. */
+  readonly fleetHas?: 'nothing' | 'other-key' | 'unknown';
+  /** Set in an app without a profile, if the key is deposited in a fleet. */
+  readonly isDeposited?: true;
+  /** Set if the key was unlocked while the fleet was down, and the fleet has not answered since. */
+  readonly isUnconfirmed?: true;
+}
+
+/** An account as its fleets, or its storage, showed it at one time. */
+export interface AccountReading extends StorageReading {
   /** The id of the account. */
   readonly account: Id;
   /** When the account was read, in milliseconds since 1970. */

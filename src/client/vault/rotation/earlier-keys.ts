@@ -16,6 +16,7 @@ import {
   sealKeyHistory,
   withEarlierKeys,
 } from '../attachments/key-history.ts';
+import { requireKey } from '../changes/require-key.ts';
 import { isMadeWith, readSlot, registrationsOf, type Slot, unlessFull, writeData } from '../reading/slots.ts';
 
 /**
@@ -69,6 +70,20 @@ export function addEarlierKeys(
   const wanted = distinctKeys([...stored, ...earlier]).slice(1, 1 + EARLIER_KEYS_MAX);
   if (wanted.length === stored.length - 1) return undefined;
   return writeHistory(slot, key, wanted, policy);
+}
+
+/**
+ * Adds keys that were replaced without a fleet to the key history, so that later rotations carry them on.
+ * @throws `not-allowed` unless this key is stored under a passcode
+ */
+export async function keepEarlierKeys(
+  account: Account,
+  key: BackupKey,
+  earlier: readonly BackupKey[],
+): Promise<void> {
+  const policy = await requireKey(account, key);
+  const done = await addEarlierKeys(await readSlot(account, KEY_HISTORY), key, earlier, policy);
+  if (done !== undefined) requireDeposited(done);
 }
 
 function writeHistory(

@@ -32,6 +32,50 @@ extension BackupAccount {
     return try await Bridge.shared.run(call).decoded()
   }
 
+  /// Gives the current key as two lines that detect typing errors. It calls `verifyPerson`.
+  public func exportPrintedKey() async throws -> String? {
+    let call = Call(method: "backupAccount.exportPrintedKey", target: self.handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Makes a key to show, for an account without a fleet. Nothing uses it until you pass it to an action.
+  public func newPrintedKey() async throws -> String {
+    let call = Call(method: "backupAccount.newPrintedKey", target: self.handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Turns backups on without a fleet.
+  ///
+  /// - Parameters:
+  ///   - printedKey: From `newPrintedKey`, as the person has typed it back.
+  public func turnOnWithPrintedKey(printedKey: String) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.turnOnWithPrintedKey", target: self.handle)
+    call.arguments = ["printedKey": printedKey]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Starts over with a new printed key. The old backups stay. It asks to confirm.
+  ///
+  /// - Parameters:
+  ///   - printedKey: From `newPrintedKey`, as the person has typed it back.
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  public func finishResetWithPrintedKey(printedKey: String, accept: [Loss]? = nil) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.finishResetWithPrintedKey", target: self.handle)
+    call.arguments = ["printedKey": printedKey, "accept": accept]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Replaces the key while the state's `source` is the storage. End the lost device's login first.
+  ///
+  /// - Parameters:
+  ///   - printedKey: From `newPrintedKey`, as the person has typed it back.
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  public func reportLostDeviceWithPrintedKey(printedKey: String, accept: [Loss]? = nil) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.reportLostDeviceWithPrintedKey", target: self.handle)
+    call.arguments = ["printedKey": printedKey, "accept": accept]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
   /// Makes a recovery code to show. It opens nothing until you pass it to an action.
   public func newRecoveryCode() async throws -> String {
     let call = Call(method: "backupAccount.newRecoveryCode", target: self.handle)
@@ -118,7 +162,7 @@ extension BackupAccount {
   /// Unlocks with the key itself: typed, scanned, or saved by an earlier version of your app.
   ///
   /// - Parameters:
-  ///   - text: 64 hex digits. Spaces and dashes do not matter.
+  ///   - text: The printed key, or 64 hex digits. Spaces and dashes do not matter.
   public func unlockWithKey(text: String) async throws -> ActionResult {
     var call = Call(method: "backupAccount.unlockWithKey", target: self.handle)
     call.arguments = ["text": text]
@@ -143,9 +187,10 @@ extension BackupAccount {
   ///
   /// - Parameters:
   ///   - passcode: At least 6 digits, or 8 characters.
-  public func changePasscode(passcode: String) async throws -> ActionResult {
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  public func changePasscode(passcode: String, accept: [Loss]? = nil) async throws -> ActionResult {
     var call = Call(method: "backupAccount.changePasscode", target: self.handle)
-    call.arguments = ["passcode": passcode]
+    call.arguments = ["passcode": passcode, "accept": accept]
     return try await Bridge.shared.run(call).decoded()
   }
 

@@ -72,6 +72,8 @@ extension AccountProblem: FromJSON {
 
 extension AccountScreen: FromJSON {}
 
+extension AccountSource: FromJSON {}
+
 extension AccountState: FromJSON {
   init(json: JSON) throws {
     screen = try json["screen"].decoded()
@@ -85,6 +87,8 @@ extension AccountState: FromJSON {
     resetAtMs = try json["resetAtMs"].decoded()
     checkedAtMs = try json["checkedAtMs"].decoded()
     problem = try json["problem"].decoded()
+    hasPrintedKey = try json["hasPrintedKey"].decoded()
+    source = try json["source"].decoded()
   }
 }
 

@@ -210,6 +210,12 @@ public enum AccountScreen: String, Sendable, CaseIterable {
   case signedOut = "signed-out"
 }
 
+/// Who decides which key is current.
+public enum AccountSource: String, Sendable, CaseIterable {
+  case storage
+  case fleet
+}
+
 /// What to show. Times are milliseconds since 1970.
 public struct AccountState: Sendable, Equatable {
   public var screen: AccountScreen
@@ -233,6 +239,10 @@ public struct AccountState: Sendable, Equatable {
   public var checkedAtMs: Int?
   /// If it is set, the rest is as of `checkedAtMs`.
   public var problem: AccountProblem?
+  /// Whether a printed key opens the backups. `methods` does not list it.
+  public var hasPrintedKey: Bool?
+  /// With the storage, a new key is a printed key. If it is absent, the fleet decides.
+  public var source: AccountSource?
 
   public init(
     screen: AccountScreen,
@@ -245,7 +255,9 @@ public struct AccountState: Sendable, Equatable {
     retryAtMs: Int? = nil,
     resetAtMs: Int? = nil,
     checkedAtMs: Int? = nil,
-    problem: AccountProblem? = nil
+    problem: AccountProblem? = nil,
+    hasPrintedKey: Bool? = nil,
+    source: AccountSource? = nil
   ) {
     self.screen = screen
     self.alerts = alerts
@@ -258,6 +270,8 @@ public struct AccountState: Sendable, Equatable {
     self.resetAtMs = resetAtMs
     self.checkedAtMs = checkedAtMs
     self.problem = problem
+    self.hasPrintedKey = hasPrintedKey
+    self.source = source
   }
 }
 
@@ -387,6 +401,10 @@ public struct AlertKind: RawRepresentable, Sendable, Hashable {
   public static let unfinishedRestore = Self(rawValue: "unfinished-restore")
   public static let replacedData = Self(rawValue: "replaced-data")
   public static let otherAccount = Self(rawValue: "other-account")
+  public static let printedKeyReminder = Self(rawValue: "printed-key-reminder")
+  public static let otherKey = Self(rawValue: "other-key")
+  public static let passcodeAvailable = Self(rawValue: "passcode-available")
+  public static let fleetHasOtherKey = Self(rawValue: "fleet-has-other-key")
 }
 
 /// What the person can answer to an alert about their data. A later release may add values.
@@ -707,6 +725,7 @@ public struct GuardedAction: RawRepresentable, Sendable, Hashable {
   public static let finishReset = Self(rawValue: "finishReset")
   public static let restore = Self(rawValue: "restore")
   public static let openBackup = Self(rawValue: "openBackup")
+  public static let switchKey = Self(rawValue: "switchKey")
 }
 
 /// How far a call has come.

@@ -221,6 +221,18 @@ export class Bucket {
         : listQuery(prefix, element(lastPage, 'NextContinuationToken'));
   }
 
+  /** Tells whether an object below a prefix, or an earlier version of one, has this text in the rest of its name. */
+  async hasAnyVersion(prefix: string, text: string): Promise<boolean> {
+    const queryAfter = await this.#queryForAll(prefix);
+    for (let [page, pages] = ['', 0]; pages < PAGES_MAX; pages += 1) {
+      page = await this.#send('GET', '', queryAfter(page));
+      const entries = page.split(/<(?:Contents|Version)>/).slice(1);
+      if (entries.some((entry) => element(entry, 'Key')?.slice(prefix.length).includes(text))) return true;
+      if (element(page, 'IsTruncated') === 'false') return false;
+    }
+    return fail('storage-unfaithful', 'the bucket gives no complete listing');
+  }
+
   async #send(method: string, key: string, query: Query, how?: How): Promise<string> {
     return fromUtf8((await this.#request(method, key, query, how)).body);
   }

@@ -41,9 +41,11 @@ export interface DeletionRequest {
 
 /** The functions that `deleteAccount` needs from the app's backend. */
 export interface DeletionBackend {
-  /** Gives the profile, and a `login` that signs a token for this user. */
-  optionsFor(user: string): ConnectOptions;
-  readonly histories: Pick<HistoryHandler, 'lastUploadMs' | 'deleteAccount'>;
+  /** Gives the profile, and a `login` that signs a token for this user. A backend without a fleet passes `no-fleet`. */
+  readonly optionsFor: ((user: string) => ConnectOptions) | 'no-fleet';
+  /** Your `historyHandler`. If your apps pass `remote` to their accounts, it must have `hasKeyRecords`. */
+  readonly histories: Pick<HistoryHandler, 'lastUploadMs' | 'deleteAccount'> &
+    Partial<Pick<HistoryHandler, 'hasKeyRecords'>>;
   /**
    * Tells the person, as by e-mail, when their backups will be deleted, and how to withdraw the request. Throw if
    * the message was not sent. After an interruption it may be called again.
@@ -111,7 +113,7 @@ function parseRequest(request: DeletionRequest): DeletionRequest {
 function requireBackend(backend: DeletionBackend): void {
   const { optionsFor, notify, save, histories } = backend ?? {};
   const functions = {
-    optionsFor,
+    ...(optionsFor !== 'no-fleet' && { optionsFor }),
     notify,
     save,
     'histories.lastUploadMs': histories?.lastUploadMs,
@@ -125,12 +127,12 @@ function requireBackend(backend: DeletionBackend): void {
 class Deletion {
   #request: DeletionRequest;
   readonly #backend: DeletionBackend;
-  readonly #options: ConnectOptions;
+  readonly #options: ConnectOptions | undefined;
 
   constructor(request: DeletionRequest, backend: DeletionBackend) {
     this.#request = request;
     this.#backend = backend;
-    this.#options = backend.optionsFor(request.user);
+    this.#options = backend.optionsFor === 'no-fleet' ? undefined : backend.optionsFor(request.user);
   }
 
   async advance(platformConnect: typeof connect): Promise<DeletionRequest> {
@@ -138,8 +140,17 @@ class Deletion {
     const lastUploadMs = this.#request.lastUploadMs ?? (await this.#lastUploadMs());
     // Save first: a repeated announcement must have the same id, and a withdrawn request must delete no key.
     await this.#save({ id, lastUploadMs });
-    const { account } = await platformConnect({ ...this.#options, storage: memoryTexts() });
-    if (handle !== undefined) return this.#follow(await account.finishDeletion(handle));
+    if (this.#backend.optionsFor === 'no-fleet') {
+      if (handle !== undefined)
+        fail('configuration', 'a fleet has this request, so "optionsFor" must name it');
+      await this.#save({ hasNoKey: true });
+      return this.#continueWithoutKey(undefined);
+    }
+    const { account } = await platformConnect({
+      ...(this.#options as ConnectOptions),
+      storage: memoryTexts(),
+    });
+    if (handle !== undefined) return this.#follow(await account.finishDeletion(handle), account);
     if (hasNoKey) return this.#continueWithoutKey(account);
     const announced = await account.announceDeletion(id);
     if (announced.kind === 'nothing') {
@@ -149,23 +160,37 @@ class Deletion {
       return this.#continueWithoutKey(account);
     }
     await this.#save({ handle: announced.handle });
-    return this.#follow(announced);
+    return this.#follow(announced, account);
   }
 
   /** Acts on what the nodes say about the deletion of the key. */
-  async #follow(state: DeletionState): Promise<DeletionRequest> {
-    if (state.kind === 'done') return this.#deleteBackups(await this.#lastUploadMs());
+  async #follow(state: DeletionState, account: AccountManager): Promise<DeletionRequest> {
+    if (state.kind === 'done') return this.#continueAfterFleet(account);
     if (state.kind !== 'waiting') return this.#save({ outcome: state.kind });
     return this.#save({ dueAtMs: this.#nowMs() + Math.ceil(1000 * state.secondsLeft) });
   }
 
+  /**
+   * Deletes the backups once the fleet's key is gone, unless they may have a key that the fleet never had. (Attack: a
+   * thief with the login registers first, so that no device of the owner can cancel.)
+   */
+  async #continueAfterFleet(account: AccountManager): Promise<DeletionRequest> {
+    const lastUploadMs = await this.#lastUploadMs();
+    if (!(await this.#backend.histories.hasKeyRecords?.(this.#request.user)))
+      return this.#deleteBackups(lastUploadMs);
+    const { handle, dueAtMs, ...request } = this.#request;
+    this.#request = request;
+    await this.#save({ hasNoKey: true, lastUploadMs });
+    return this.#continueWithoutKey(account);
+  }
+
   /** Checks that there is still no key and no new object. Then notifies the person, or deletes backups if due. */
-  async #continueWithoutKey(account: AccountManager): Promise<DeletionRequest> {
+  async #continueWithoutKey(account: AccountManager | undefined): Promise<DeletionRequest> {
     const { user, dueAtMs, lastUploadMs = 0 } = this.#request;
     // Only read the account: an announcement would start deleting a key that the request never covered. The read
     // throws if a fleet that may have a key is unreachable.
-    const { isEmpty } = await account.read({ isThorough: true });
-    if (!isEmpty) return this.#save({ outcome: 'changed' });
+    const reading = await account?.read({ isThorough: true });
+    if (reading?.isEmpty === false) return this.#save({ outcome: 'changed' });
     // Both upload times come from the bucket's clock. The listing also checks this machine's clock against it.
     const latestMs = await this.#lastUploadMs();
     if (latestMs > lastUploadMs) return this.#save({ outcome: 'in-use' });
@@ -206,6 +231,6 @@ class Deletion {
   }
 
   #nowMs(): number {
-    return Math.floor((this.#options.clock ?? systemClock)());
+    return Math.floor((this.#options?.clock ?? systemClock)());
   }
 }

@@ -57,6 +57,14 @@ export interface HistoryHandler {
   lastUploadMs(user: string): Promise<number>;
 
   /**
+   * Tells whether a user has ever made a key without a fleet. Earlier versions of objects count too.
+   * @param user the user's id
+   * @returns true if a key that no fleet has may open the user's backups
+   * @throws as `usedBytes`
+   */
+  hasKeyRecords(user: string): Promise<boolean>;
+
+  /**
    * Immediately deletes everything that a user has stored, including earlier versions. This cannot be undone, so
    * never call it on the strength of a login alone. The top-level function `deleteAccount` calls it when it is
    * safe.
@@ -183,6 +191,7 @@ export function historyHandler(options: HistoryHandlerOptions): HistoryHandler {
       if (refusal !== undefined) fail(refusal === BUCKET_SILENT ? 'unreachable' : 'configuration', refusal);
       return bucket.lastUploadMs(prefixOf(user));
     },
+    hasKeyRecords: async (user) => bucket.hasAnyVersion(`${prefixOf(user)}keys/`, '.key.'),
     deleteAccount: async (user, limit) => bucket.deleteAll(prefixOf(user), limit?.lastUploadMs),
   };
 }

@@ -5,4 +5,6 @@
  */
 export type { MessageKind } from './kinds.ts';
 export { dueMessages, GATHER_MS, type NoticeMessage } from './messages.ts';
+export { type NoticeService, type NoticeServiceOptions, noticeService } from './service.ts';
+export { type NoticeDatabase, type NoticeStore, sqliteNoticeStore } from './store.ts';
 export { accountIdOf, type Notice, type NoticeFleet, type NoticeHeaders, verifyNotices } from './verify.ts';

@@ -77,6 +77,7 @@ export const guardedAction = openEnumOf('GuardedAction', 'An action that needs a
   'finishReset',
   'restore',
   'openBackup',
+  'switchKey',
 ]);
 
 const alertKind = openEnumOf('AlertKind', 'What an alert is about.', [
@@ -116,6 +117,10 @@ const alertKind = openEnumOf('AlertKind', 'What an alert is about.', [
   'unfinished-restore',
   'replaced-data',
   'other-account',
+  'printed-key-reminder',
+  'other-key',
+  'passcode-available',
+  'fleet-has-other-key',
 ]);
 
 export const message = [string, 'For the person, in English.'] as const;
@@ -195,6 +200,11 @@ export const accountState = record('AccountState', 'What to show. Times are mill
   resetAtMs: [optional(integer), 'On the two screens of a reset: from when it can be finished.'],
   checkedAtMs: [optional(integer), 'When the fleet last answered.'],
   problem: [optional(accountProblem), 'If it is set, the rest is as of `checkedAtMs`.'],
+  hasPrintedKey: [optional(boolean), 'Whether a printed key opens the backups. `methods` does not list it.'],
+  source: [
+    optional(enumOf('AccountSource', 'Who decides which key is current.', ['storage', 'fleet'])),
+    'With the storage, a new key is a printed key. If it is absent, the fleet decides.',
+  ],
 });
 
 const losses = list(

@@ -1,4 +1,5 @@
 /** The calls of a `BackupAccount`, for native apps. Each kind of recovery method has a call of its own. */
+import { printedKeyOf } from '../../../account/actions/typed-key.ts';
 import type { AdvancedActions } from '../../../account/advanced-actions.ts';
 import type { BackupAccount } from '../../../account/backup-account.ts';
 import type { HostedAccount, Passkeys } from '../hosted-account.ts';
@@ -30,6 +31,7 @@ const secondMethod = [
   optional(string),
   'From `newRecoveryCode`, once the person has saved it. You should always pass one.',
 ] as const;
+const printedKey = [string, 'From `newPrintedKey`, as the person has typed it back.'] as const;
 const ownKey = [optional(key), 'A key that your app already has, instead of a new one.'] as const;
 const passkey = { ...newPasskey, ...passkeyCallbacks } as const;
 
@@ -76,6 +78,37 @@ export const backupAccountMethods: Record<Exclude<MethodNames<BackupAccount>, El
     doc: 'Gives the current key, to print. It opens the backups without the fleet, so it calls `verifyPerson`.',
     result: nullable(key),
     run: async ({ hosted }) => (await hosted.account.exportKey()) ?? null,
+  }),
+  exportPrintedKey: method({
+    doc: 'Gives the current key as two lines that detect typing errors. It calls `verifyPerson`.',
+    result: nullable(string),
+    async run({ hosted }) {
+      const key = await hosted.account.exportKey();
+      return key === undefined ? null : printedKeyOf(key);
+    },
+  }),
+  newPrintedKey: method({
+    doc: 'Makes a key to show, for an account without a fleet. Nothing uses it until you pass it to an action.',
+    result: string,
+    run: ({ hosted }) => hosted.account.newPrintedKey(),
+  }),
+  turnOnWithPrintedKey: method({
+    doc: 'Turns backups on without a fleet.',
+    params: { printedKey },
+    result: actionResult,
+    run: ({ hosted }, { printedKey, signal }) => hosted.account.turnOn({ printedKey }, { signal }),
+  }),
+  finishResetWithPrintedKey: method({
+    doc: 'Starts over with a new printed key. The old backups stay. It asks to confirm.',
+    params: { printedKey, accept },
+    result: actionResult,
+    run: ({ hosted }, { printedKey, ...options }) => hosted.account.finishReset({ printedKey }, options),
+  }),
+  reportLostDeviceWithPrintedKey: method({
+    doc: "Replaces the key while the state's `source` is the storage. End the lost device's login first.",
+    params: { printedKey, accept },
+    result: actionResult,
+    run: ({ hosted }, { printedKey, ...options }) => hosted.account.reportLostDevice({ printedKey }, options),
   }),
   newRecoveryCode: method({
     doc: 'Makes a recovery code to show. It opens nothing until you pass it to an action.',
@@ -132,7 +165,7 @@ export const backupAccountMethods: Record<Exclude<MethodNames<BackupAccount>, El
   }),
   unlockWithKey: method({
     doc: 'Unlocks with the key itself: typed, scanned, or saved by an earlier version of your app.',
-    params: { text: [string, '64 hex digits. Spaces and dashes do not matter.'] },
+    params: { text: [string, 'The printed key, or 64 hex digits. Spaces and dashes do not matter.'] },
     result: actionResult,
     run: ({ hosted }, { text, signal }) => hosted.account.unlock({ key: text }, { signal }),
   }),
@@ -150,7 +183,7 @@ export const backupAccountMethods: Record<Exclude<MethodNames<BackupAccount>, El
   }),
   changePasscode: method({
     doc: 'Sets a new passcode, also in place of a forgotten or locked one, or in an account that has none.',
-    params: { passcode },
+    params: { passcode, accept },
     result: actionResult,
     run: ({ hosted }, args) => hosted.account.changePasscode(args.passcode, args),
   }),

@@ -60,31 +60,69 @@ const loginThrough =
   ({ nonce, clientKey, refused }) =>
     ask({ nonce, clientKey: JSON.stringify(clientKey), isRenewal: refused !== undefined });
 
+const headers = callback(nothing, map(string));
+const HEADERS = "Gives the headers of this person's login, for that server.";
+
+const headersThrough = (ask: ValueOf<typeof headers>) => async () => Object.fromEntries(await ask());
+
+const deviceParams = {
+  folder: [path, "For this device's state. Keep it out of the system's cloud backup."],
+  userId: [string, "Your app's id of the person. The device keeps their keys under it."],
+  keyStore: [keyStore, 'Where the device keeps backup keys.'],
+} as const;
+
+const verifyPerson = [
+  optional(callback(guardedAction, boolean)),
+  'Asks for the screen lock or a fresh sign-in. Without it, the actions that need it throw `configuration`.',
+] as const;
+
 const openBackupAccount = method({
   doc: 'Opens the account of the person who is signed in. It makes no request. Close it when they sign out.',
   creates: 'backupAccount',
   params: {
     profile: [string, 'Which fleet to trust, as JSON.'],
-    folder: [path, "For this device's state. Keep it out of the system's cloud backup."],
-    userId: [string, "Your app's id of the person. The device keeps their keys under it."],
-    keyStore: [keyStore, 'Where the device keeps backup keys.'],
+    ...deviceParams,
     about: [optional(list(string)), 'What an attacker knows of the person, such as the name.'],
     policy: optional(policy),
     patienceMs: [optional(integer), 'How long a call waits for the nodes. By default 45 seconds.'],
     resetStorage: [optional(boolean), 'Replaces damaged state. An unfinished guess may then count twice.'],
-    verifyPerson: [
-      optional(callback(guardedAction, boolean)),
-      'Asks for the screen lock or a fresh sign-in. Without it, the actions that need it throw `configuration`.',
+    verifyPerson,
+    url: [
+      optional(string),
+      "Where your app's server runs `historyHandler`. Keep passing it if your app began without a fleet.",
     ],
+    headers: [optional(headers), HEADERS],
     onState: stateCallback(accountState),
     login: [login, "Gives the token of your app's login. It must not call this account."],
   },
   result: nothing,
-  run: (target, { login, verifyPerson, signal: _, ...options }) =>
+  run: (target, { login, verifyPerson, headers, signal: _, ...options }) =>
     target.openBackupAccount({
       ...options,
       ...(verifyPerson && { verifyPerson: ({ action }) => verifyPerson(action) }),
+      ...(headers && { headers: headersThrough(headers) }),
       login: loginThrough(login),
+    }),
+});
+
+// This is a call of its own, because Swift would bind a trailing closure to `verifyPerson` if `login` were optional.
+const openBackupAccountWithoutFleet = method({
+  doc: 'Opens the account of the person who is signed in, in an app without a fleet. It makes no request. Close it when they sign out.',
+  creates: 'backupAccount',
+  overloads: 'openBackupAccount',
+  params: {
+    url: [string, "Where your app's server runs `historyHandler`."],
+    ...deviceParams,
+    verifyPerson,
+    onState: stateCallback(accountState),
+    headers: [headers, HEADERS],
+  },
+  result: nothing,
+  run: (target, { verifyPerson, headers, signal: _, ...options }) =>
+    target.openBackupAccount({
+      ...options,
+      ...(verifyPerson && { verifyPerson: ({ action }) => verifyPerson(action) }),
+      headers: headersThrough(headers),
     }),
 });
 
@@ -122,7 +160,7 @@ const openBackups = method({
     ],
     syncsDevices: [optional(boolean), "True if the app synchronises a person's devices by itself."],
     onState: stateCallback(backupsState),
-    headers: [callback(nothing, map(string)), "Gives the headers of this person's login, for that server."],
+    headers: [headers, HEADERS],
   },
   result: nothing,
   run(target, { headers, signal: _, getDatabaseKey: get, setDatabaseKey: set, ...rest }) {
@@ -133,7 +171,7 @@ const openBackups = method({
     return target.openBackups({
       ...options,
       databaseKey,
-      headers: async () => Object.fromEntries(await headers()),
+      headers: headersThrough(headers),
     });
   },
 });
@@ -141,7 +179,7 @@ const openBackups = method({
 export const API: Readonly<
   Record<'holdfast' | 'backupAccount' | 'backups', Readonly<Record<string, Method<Target>>>>
 > = {
-  holdfast: { openBackupAccount },
+  holdfast: { openBackupAccount, openBackupAccountWithoutFleet },
   backupAccount: { ...backupAccountMethods, ...advancedMethods, openBackups },
   backups: backupsMethods,
 };

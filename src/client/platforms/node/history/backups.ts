@@ -2,7 +2,10 @@
 import { hash } from 'node:crypto';
 import { readlinkSync, realpathSync } from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
+import { fail } from '#protocol/base';
+import { BackupAccount } from '../../../account/backup-account.ts';
 import { Backups } from '../../../backups/backups.ts';
+import { checkOptions } from '../../../backups/check-options.ts';
 import type { BackupsPlatform } from '../../../backups/context.ts';
 import type { BackupsOptions } from '../../../backups/options.ts';
 import { unlessFailing } from '../../../history/files/restore-files.ts';
@@ -16,7 +19,8 @@ import { nodePrimitives } from './primitives.ts';
 export interface NodeBackupsOptions extends BackupsOptions {
   /**
    * The folder for this device's name and an encrypted cache, for one person and one folder. It must never be
-   * copied to another device. By default it is below `holdfast-client` in the user's application state folder.
+   * copied to another device. By default it is below the account's `stateFolder`, or else below `holdfast-client` in
+   * the user's application state folder.
    */
   readonly stateFolder?: string;
 }
@@ -29,9 +33,26 @@ function resolveLink(path: string): string {
   return locate(unlessFailing(() => realpathSync(path)) ?? target, dirname(path));
 }
 
-export function nodePlatform({ folder, stateFolder }: NodeBackupsOptions): BackupsPlatform {
+function accountFolderOf(account: BackupAccount): string | undefined {
+  return account instanceof BackupAccount ? BackupAccount.runnerOf(account).stateFolder : undefined;
+}
+
+/** Refuses to back up the account's state: a restore would give the new device the keys and the name of the old one. */
+function refuseStateInData({ account, folder, exclude = [] }: NodeBackupsOptions): void {
+  const stateFolder = accountFolderOf(account);
+  if (stateFolder === undefined) return;
+  const isWithin = (outer: string): boolean => `${locate(stateFolder)}/`.startsWith(`${outer}/`);
+  if (isWithin(locate(folder)) && !exclude.some((path) => isWithin(locate(path, folder))))
+    fail(
+      'configuration',
+      'the account’s "stateFolder" is inside "folder": move it, or name its path in "exclude"',
+    );
+}
+
+export function nodePlatform({ account, folder, stateFolder }: NodeBackupsOptions): BackupsPlatform {
   const root = (): string =>
-    stateFolder ?? join(defaultFolder(), 'backups', hash('sha256', locate(folder)).slice(0, 16));
+    stateFolder ??
+    join(accountFolderOf(account) ?? defaultFolder(), 'backups', hash('sha256', locate(folder)).slice(0, 16));
   return {
     locate,
     resolveLink,
@@ -57,5 +78,7 @@ export function nodePlatform({ folder, stateFolder }: NodeBackupsOptions): Backu
  */
 export function openBackups(options: NodeBackupsOptions): Backups {
   const { stateFolder: _, ...common } = options;
+  checkOptions(common);
+  refuseStateInData(options);
   return new Backups(common, nodePlatform(options));
 }

@@ -36,6 +36,53 @@ public class BackupAccount internal constructor(
         return remote.call("backupAccount.exportKey") { it.orNull()?.asBackupKey() }
     }
 
+    /** Gives the current key as two lines that detect typing errors. It calls `verifyPerson`. */
+    public suspend fun exportPrintedKey(): String? {
+        return remote.call("backupAccount.exportPrintedKey") { it.orNull()?.asString() }
+    }
+
+    /** Makes a key to show, for an account without a fleet. Nothing uses it until you pass it to an action. */
+    public suspend fun newPrintedKey(): String {
+        return remote.call("backupAccount.newPrintedKey") { it.asString() }
+    }
+
+    /**
+     * Turns backups on without a fleet.
+     *
+     * @param printedKey From `newPrintedKey`, as the person has typed it back.
+     */
+    public suspend fun turnOnWithPrintedKey(printedKey: String): ActionResult {
+        return remote.call("backupAccount.turnOnWithPrintedKey", "printedKey" to printedKey) { it.asActionResult() }
+    }
+
+    /**
+     * Starts over with a new printed key. The old backups stay. It asks to confirm.
+     *
+     * @param printedKey From `newPrintedKey`, as the person has typed it back.
+     * @param accept The `losses` of a result that asks to confirm, once the person has agreed.
+     */
+    public suspend fun finishResetWithPrintedKey(printedKey: String, accept: List<Loss>? = null): ActionResult {
+        return remote.call(
+            "backupAccount.finishResetWithPrintedKey",
+            "printedKey" to printedKey,
+            "accept" to accept?.map { it.value },
+        ) { it.asActionResult() }
+    }
+
+    /**
+     * Replaces the key while the state's `source` is the storage. End the lost device's login first.
+     *
+     * @param printedKey From `newPrintedKey`, as the person has typed it back.
+     * @param accept The `losses` of a result that asks to confirm, once the person has agreed.
+     */
+    public suspend fun reportLostDeviceWithPrintedKey(printedKey: String, accept: List<Loss>? = null): ActionResult {
+        return remote.call(
+            "backupAccount.reportLostDeviceWithPrintedKey",
+            "printedKey" to printedKey,
+            "accept" to accept?.map { it.value },
+        ) { it.asActionResult() }
+    }
+
     /** Makes a recovery code to show. It opens nothing until you pass it to an action. */
     public suspend fun newRecoveryCode(): String {
         return remote.call("backupAccount.newRecoveryCode") { it.asString() }
@@ -129,7 +176,7 @@ public class BackupAccount internal constructor(
     /**
      * Unlocks with the key itself: typed, scanned, or saved by an earlier version of your app.
      *
-     * @param text 64 hex digits. Spaces and dashes do not matter.
+     * @param text The printed key, or 64 hex digits. Spaces and dashes do not matter.
      */
     public suspend fun unlockWithKey(text: String): ActionResult {
         return remote.call("backupAccount.unlockWithKey", "text" to text) { it.asActionResult() }
@@ -149,9 +196,14 @@ public class BackupAccount internal constructor(
      * Sets a new passcode, also in place of a forgotten or locked one, or in an account that has none.
      *
      * @param passcode At least 6 digits, or 8 characters.
+     * @param accept The `losses` of a result that asks to confirm, once the person has agreed.
      */
-    public suspend fun changePasscode(passcode: String): ActionResult {
-        return remote.call("backupAccount.changePasscode", "passcode" to passcode) { it.asActionResult() }
+    public suspend fun changePasscode(passcode: String, accept: List<Loss>? = null): ActionResult {
+        return remote.call(
+            "backupAccount.changePasscode",
+            "passcode" to passcode,
+            "accept" to accept?.map { it.value },
+        ) { it.asActionResult() }
     }
 
     /**

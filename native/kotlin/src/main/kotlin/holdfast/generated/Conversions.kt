@@ -74,6 +74,8 @@ internal fun JsonElement.asAccountProblem() = AccountProblem(
 
 internal fun JsonElement.asAccountScreen() = AccountScreen.entries.first { it.value == asString() }
 
+internal fun JsonElement.asAccountSource() = AccountSource.entries.first { it.value == asString() }
+
 internal fun JsonElement.asAccountState() = AccountState(
     screen = this["screen"].asAccountScreen(),
     alerts = this["alerts"].asList { it.asAccountAlert() },
@@ -86,6 +88,8 @@ internal fun JsonElement.asAccountState() = AccountState(
     resetAtMs = this["resetAtMs"].orNull()?.asLong(),
     checkedAtMs = this["checkedAtMs"].orNull()?.asLong(),
     problem = this["problem"].orNull()?.asAccountProblem(),
+    hasPrintedKey = this["hasPrintedKey"].orNull()?.asBoolean(),
+    source = this["source"].orNull()?.asAccountSource(),
 )
 
 internal fun JsonElement.asActionResult() = when (this["kind"].asString()) {

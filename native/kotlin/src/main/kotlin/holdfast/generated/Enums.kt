@@ -35,6 +35,12 @@ public enum class AccountScreen(public val value: String) {
     SIGNED_OUT("signed-out"),
 }
 
+/** Who decides which key is current. */
+public enum class AccountSource(public val value: String) {
+    STORAGE("storage"),
+    FLEET("fleet"),
+}
+
 /** What an alert is about. A later release may add values. */
 public data class AlertKind(public val value: String) {
     public companion object {
@@ -74,6 +80,10 @@ public data class AlertKind(public val value: String) {
         public val UNFINISHED_RESTORE: AlertKind = AlertKind("unfinished-restore")
         public val REPLACED_DATA: AlertKind = AlertKind("replaced-data")
         public val OTHER_ACCOUNT: AlertKind = AlertKind("other-account")
+        public val PRINTED_KEY_REMINDER: AlertKind = AlertKind("printed-key-reminder")
+        public val OTHER_KEY: AlertKind = AlertKind("other-key")
+        public val PASSCODE_AVAILABLE: AlertKind = AlertKind("passcode-available")
+        public val FLEET_HAS_OTHER_KEY: AlertKind = AlertKind("fleet-has-other-key")
     }
 }
 
@@ -133,6 +143,7 @@ public data class GuardedAction(public val value: String) {
         public val FINISH_RESET: GuardedAction = GuardedAction("finishReset")
         public val RESTORE: GuardedAction = GuardedAction("restore")
         public val OPEN_BACKUP: GuardedAction = GuardedAction("openBackup")
+        public val SWITCH_KEY: GuardedAction = GuardedAction("switchKey")
     }
 }
 

@@ -21,6 +21,8 @@ public object Holdfast {
      * @param resetStorage Replaces damaged state. An unfinished guess may then count twice.
      * @param verifyPerson Asks for the screen lock or a fresh sign-in. Without it, the actions that need it throw
      * `configuration`.
+     * @param url Where your app's server runs `historyHandler`. Keep passing it if your app began without a fleet.
+     * @param headers Gives the headers of this person's login, for that server.
      * @param login Gives the token of your app's login. It must not call this account.
      * @param httpClient Gives the trust, pins, proxy and DNS. Its interceptors are not used.
      */
@@ -34,6 +36,8 @@ public object Holdfast {
         patienceMs: Long? = null,
         resetStorage: Boolean? = null,
         verifyPerson: (suspend (GuardedAction) -> Boolean)? = null,
+        url: String? = null,
+        headers: (suspend () -> Map<String, String>)? = null,
         httpClient: OkHttpClient? = null,
         login: suspend (LoginRequest) -> String,
     ): BackupAccount {
@@ -49,8 +53,48 @@ public object Holdfast {
             "patienceMs" to patienceMs,
             "resetStorage" to resetStorage,
             "verifyPerson" to verifyPerson?.let { _ -> Callback.of(verifyPerson) { it.asGuardedAction() } },
+            "url" to url,
+            "headers" to headers?.let { _ -> Callback.of(headers) },
             "onState" to states.callback,
             "login" to Callback.of(login) { it.asLoginRequest() },
+            httpClient = httpClient,
+        ) { created, _ ->
+            BackupAccount(created, states.flowOf(created))
+        }
+    }
+
+    /**
+     * Opens the account of the person who is signed in, in an app without a fleet. It makes no request. Close it
+     * when they sign out.
+     *
+     * @param url Where your app's server runs `historyHandler`.
+     * @param folder For this device's state. Keep it out of the system's cloud backup.
+     * @param userId Your app's id of the person. The device keeps their keys under it.
+     * @param keyStore Where the device keeps backup keys.
+     * @param verifyPerson Asks for the screen lock or a fresh sign-in. Without it, the actions that need it throw
+     * `configuration`.
+     * @param headers Gives the headers of this person's login, for that server.
+     * @param httpClient Gives the trust, pins, proxy and DNS. Its interceptors are not used.
+     */
+    public suspend fun openBackupAccount(
+        url: String,
+        folder: File,
+        userId: String,
+        keyStore: BackupKeyStore,
+        verifyPerson: (suspend (GuardedAction) -> Boolean)? = null,
+        httpClient: OkHttpClient? = null,
+        headers: suspend () -> Map<String, String>,
+    ): BackupAccount {
+        val states = StateSource { it.asAccountState() }
+        return remote.create(
+            "holdfast.openBackupAccountWithoutFleet",
+            "url" to url,
+            "folder" to folder,
+            "userId" to userId,
+            "keyStore" to Callback.of(keyStore),
+            "verifyPerson" to verifyPerson?.let { _ -> Callback.of(verifyPerson) { it.asGuardedAction() } },
+            "onState" to states.callback,
+            "headers" to Callback.of(headers),
             httpClient = httpClient,
         ) { created, _ ->
             BackupAccount(created, states.flowOf(created))

@@ -116,6 +116,10 @@ public data class AccountState(
     public val checkedAtMs: Long? = null,
     /** If it is set, the rest is as of `checkedAtMs`. */
     public val problem: AccountProblem? = null,
+    /** Whether a printed key opens the backups. `methods` does not list it. */
+    public val hasPrintedKey: Boolean? = null,
+    /** With the storage, a new key is a printed key. If it is absent, the fleet decides. */
+    public val source: AccountSource? = null,
 )
 
 /** One button of an alert. */
