@@ -4,7 +4,7 @@ import { type Catalogue, describeEntry } from '../../history/catalogue.ts';
 import { heldBy, lineagesOf } from '../../history/entry.ts';
 import { keyIdOf } from '../../history/format/epoch.ts';
 import type { HistoryCallOptions } from '../../history/types.ts';
-import type { BackupsContext } from '../context.ts';
+import { type BackupsContext, storageOf } from '../context.ts';
 import { hasData, presentDatabases, withPreparedData } from '../local/app-data.ts';
 import { claimData } from '../local/owner.ts';
 import type { RemoteHistory } from '../remote/remote-history.ts';
@@ -164,12 +164,15 @@ export async function erase(
   const { blockedBy } = await prune(context, remote, { dropUnfinished: true });
   if (blockedBy.length > 0)
     refuse('other-device', 'Another device is backing up, so deleted data may be left. Try again.');
-  const catalogue = await remote.catalogue();
-  const versions = context.options.remote.keepsDeleted?.() ? OLD_VERSIONS : '';
-  if (catalogue.entries.every(({ id }) => id === repacked.id))
+  return describeErased(context, await remote.catalogue(), repacked.id);
+}
+
+function describeErased({ options }: BackupsContext, catalogue: Catalogue, repackedId: string): ActionResult {
+  const versions = storageOf(options).keepsDeleted?.() ? OLD_VERSIONS : '';
+  if (catalogue.entries.every(({ id }) => id === repackedId))
     return { kind: 'done', message: `What you deleted is gone from your backups.${versions}` };
   const others = catalogue.backups
-    .filter(({ id }) => id !== repacked.id)
+    .filter(({ id }) => id !== repackedId)
     .map((entry) => describeEntry(catalogue, entry));
   return {
     kind: 'done',
