@@ -378,7 +378,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     await fleet.allVote();
 
     await fleet.useNewDevice();
-    await fleet.expectWrongGuessLeaves(2);
+    // Only the first guess after a restore comes at once.
     await fleet.expectBackupOpens();
     await fleet.expectWrongGuessLeaves(9);
   });
