@@ -129,9 +129,9 @@ test('the spares restore the fleet once the witness has approved, and the key op
   const findings = await fleet.verifiedAt(0);
   expect.soft(findings).toMatch(/tokens is noted.*restored this fleet/);
   expect.soft(findings).not.toContain(' is bad');
-  expect(await fleet.restore('111222')).toContain('2 guesses are left');
   expect(await fleet.restore('830947')).toContain('Restored');
-  await operator.type('diff -r ~/Documents ~/restored');
+  await operator.type('diff -r ~/Documents ~/restored && rm -r ~/restored');
+  expect(await fleet.restore('111222')).toContain('9 guesses are left');
 });
 
 test('an old host that comes back stops, but keeps its keys', LONG, async () => {
