@@ -2,11 +2,13 @@
 
 export {
   canonicalCode,
+  decodePrintedKey,
   failWithCause,
   medianTimeMs,
   ownerFrom,
   ownerOf,
   ownerScalar,
+  PRINTED_KEY_SYMBOLS,
   RefusedInput,
   readRecoveryCode,
 } from '#protocol/client';

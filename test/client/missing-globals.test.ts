@@ -20,6 +20,7 @@ const contents = `
   export * as histories from './src/client/history.ts';
   export * as notices from './src/client/platforms/backend/notices/index.ts';
   export * as testing from './src/client/platforms/testing/index.ts';
+  export { clientKeyOf, generateClientKey } from './src/client/vault/login/client-key.ts';
   export { utf8 } from './src/protocol/base/bytes.ts';`;
 const { outputFiles } = buildSync({
   stdin: { contents, resolveDir: PROJECT },
@@ -72,7 +73,7 @@ const USES: Record<string, readonly [string, readonly string[]]> = {
     [...REQUESTS, ...RANDOM],
   ],
   generateKey: ['portable.generateKey()', RANDOM],
-  generateClientKey: ['await portable.generateClientKey()', ['crypto']],
+  generateClientKey: ['await sdk.generateClientKey()', ['crypto']],
   'a history': [
     `const history = histories.openHistory({ key: '${'ab'.repeat(32)}', storage: histories.memoryStorage() });
      await history.backup([{ name: 'größer', data: new Uint8Array(5000) }], { marks: ['the first of its marks'] });
@@ -113,7 +114,7 @@ it.each([
     'indexedDB',
     `await browser.openBackupAccount({ ...options, userId: 'dana' }).turnOn({ passcode: '830947' })`,
   ],
-  ['crypto.subtle', 'await portable.clientKeyOf({})'],
+  ['crypto.subtle', 'await sdk.clientKeyOf({})'],
   ['Response', `await new testing.MemoryFleet().connect('dana')`],
   ['Headers', `await new testing.MemoryFleet().connect('dana')`],
   ['URL', `await portable.connect(${LEARN})`],

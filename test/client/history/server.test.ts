@@ -393,4 +393,21 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('historyHandl
     await handlerOf({ ...bucket, isVersioned: false }).deleteAccount('ida');
     expect(await store.ask('GET', '/versioned?versions')).not.toContain('<Key>');
   });
+
+  it.for([false, true])(
+    'finds the record of a key, also in old versions (versioned: %s)',
+    async (isVersioned) => {
+      const name = `records-${isVersioned}`;
+      const bucket = await makeBucket(store, name);
+      if (isVersioned) await setVersioning(store, name, 'Enabled');
+      const handler = handlerOf({ ...bucket, isVersioned });
+      const { storage } = meteredStorage(handler, 'ida');
+      await storage.put('keys/a.fleet.b.c', new Uint8Array(1), {});
+      expect(await handler.hasKeyRecords('ida')).toBe(false);
+      await storage.put('keys/a.key.b.c', new Uint8Array(1), {});
+      expect([await handler.hasKeyRecords('ida'), await handler.hasKeyRecords('sam')]).toEqual([true, false]);
+      await storage.delete('keys/a.key.b.c', {});
+      expect(await handler.hasKeyRecords('ida')).toBe(isVersioned);
+    },
+  );
 });

@@ -8,7 +8,7 @@ import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { bech32 } from '@scure/base';
-import { canonicalCode } from '#client/internal';
+import { canonicalCode, decodePrintedKey, PRINTED_KEY_SYMBOLS } from '#client/internal';
 import type { Prompt } from '#platform/prompts';
 import {
   asSymbols,
@@ -53,12 +53,17 @@ export function formatKey64(key: BackupKey): Secret<string> {
   return new Secret((toHex(key.reveal()).match(new RegExp(`.{${GROUP}}`, 'g')) ?? []).join('-'));
 }
 
-/** Ignores case, spaces, dashes and text around the key. @throws `malformed` naming the place of an invalid digit */
+/**
+ * Reads 64 digits, or an app's printed key. It ignores case, spaces, dashes, and text around 64 digits.
+ * @throws `malformed` naming the place of an invalid digit
+ */
 export function parseKey64(typed: string): BackupKey {
   const found = runsOf(asSymbols(typed), `[0-9A-F]{${GROUP}}`, '[\\s>-]{0,12}', DIGITS / GROUP);
   // There is no checksum to choose between several.
   const text = ((found.length === 1 ? found[0] : undefined) ?? canonicalCode(typed)).toLowerCase();
   const strange = [...text].findIndex((digit) => !/[0-9a-f]/.test(digit));
+  // Sixty hexadecimal digits are no printed key, but 64 digits that lack a group.
+  if (strange >= 0 && text.length === PRINTED_KEY_SYMBOLS) return new Secret(decodePrintedKey(typed));
   if (strange >= 0)
     return fail('malformed', 'a 64-digit key has only 0-9 and a-f', {
       group: Math.floor(strange / GROUP) + 1,

@@ -3,6 +3,7 @@ import { finishReset } from '../actions/finish-reset.ts';
 import { turnOn } from '../actions/turn-on.ts';
 import { parseKey } from '../actions/typed-key.ts';
 import type { StorageContext } from '../context.ts';
+import type { Device } from '../device/device.ts';
 import { activeKeyIn, keeperOf, lastKeyIn } from '../device/key-list.ts';
 import type { FinishResetOptions, FirstMethod } from '../options.ts';
 import type { PersonVerifier } from '../person-check.ts';
@@ -22,9 +23,16 @@ export async function requestStartOver({ device, reading, sources }: StorageCont
   return { kind: 'done', message: 'You can start over now.' };
 }
 
+/** Ends a request to start over. It retires the request's key too, whose record may still arrive. */
+export async function endStartOver(device: Device): Promise<void> {
+  if (device.notes.startOverAtMs === undefined) return;
+  await device.updateKeys(withoutPendingKeys);
+  await device.note({ startOverAtMs: undefined });
+}
+
 export async function withdrawStartOver({ device, reading }: StorageContext): Promise<ActionResult> {
   if (reading.resetAtMs === undefined) return STATE_CHANGED;
-  await device.note({ startOverAtMs: undefined });
+  await endStartOver(device);
   return { kind: 'done', message: 'Your reset is withdrawn.' };
 }
 

@@ -16,9 +16,9 @@ async function markOff({ device, sources }: StorageContext, key: string, givesUp
   const listing = requireListing(sources);
   // Save this first, so that the device shows `off` even if the call is interrupted after the marker.
   if (givesUpAll) await device.updateKeys((keys) => withKey(keys, key, { abandoned: listing.keyIds }));
-  // No alert must blame another device.
-  await device.note({ dismissed: [...(device.notes.dismissed ?? []), `key-deleted ${ownerKeyOf(key)}`] });
   await sources.storage.mark(key, 'off');
+  // No alert must blame another device. Note this only now, or a failed call would silence somebody else's marker.
+  await device.note({ dismissed: [...(device.notes.dismissed ?? []), `key-deleted ${ownerKeyOf(key)}`] });
   await device.updateKeys((keys) => withKey(withoutPendingKeys(keys), key, { endedBy: 'off' }));
   await sources.storage.removePasskeys(key, listing.of(key).passkeys);
 }
@@ -32,8 +32,11 @@ export async function turnOff(
   const { device, reading, vault } = context;
   const last = lastKeyIn(device.requireKeys());
   const isRepeated = last?.endedBy === 'off' && last.status === 'replaced' && keeperOf(last) === 'storage';
-  if (reading.isEmpty && !isRepeated)
+  if (reading.isEmpty && !isRepeated) {
+    // The record of an unfinished setup may still arrive, and must not turn backups on.
+    await device.updateKeys(withoutPendingKeys);
     return vault === undefined ? TURNED_OFF : turnOffInFleet(requireFleet(context), options, requirePerson);
+  }
   if (reading.isDeposited) return NEEDS_FLEET;
   const key = (isRepeated && last.key) || requireCurrentKey(context);
   if (!isRepeated && !options.accept?.includes('backups')) {

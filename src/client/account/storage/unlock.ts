@@ -30,6 +30,7 @@ import { KeyListing } from './key-listing.ts';
 import { earlierKeysIn, withKeysToRead, withRecords } from './key-rules.ts';
 import { recoverWithPasskey } from './passkeys.ts';
 import { askSources } from './read-account.ts';
+import { endStartOver } from './start-over.ts';
 
 /** One attempt of an `unlock`. A second one follows if the person must be verified. */
 export interface UnlockAttempt {
@@ -196,8 +197,10 @@ export async function unlock(
     await device.updateKeys((keys) => withKey(keys, key)).catch(() => undefined);
     const sources = await askSources(device, remote, { signal, unlocking: key });
     const result = await takeKey(device, sources, method, key, attempt);
-    if (result.kind === 'done')
-      await device.note({ startOverAtMs: undefined, ownReset: undefined, signedOutOf: undefined });
+    if (result.kind === 'done') {
+      await endStartOver(device);
+      await device.note({ ownReset: undefined, signedOutOf: undefined });
+    }
     // Do not wait for a fleet that is down a second time, if nothing else could change the state.
     if (sources.fleetError !== undefined && device.notes.reading?.isUnconfirmed)
       noteFailure(device, sources.fleetError);

@@ -5,7 +5,8 @@ import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { calculateJwkThumbprint, createLocalJWKSet, jwtVerify } from 'jose';
 import { expect, test } from 'vitest';
-import { generateKey } from '../../../../src/client/index.ts';
+import { parseKey64, readBackupKeys } from '../../../../src/backup/device/account/key64.ts';
+import { generateKey, printedKeyOf } from '../../../../src/client/index.ts';
 import {
   type DeletionBackend,
   type DeletionRequest,
@@ -76,4 +77,12 @@ test('a thief who has registered first cannot have the backups deleted in a week
     fleet.advance(days * 86_400_000);
   }
   expect([(await deleteAccount(request, backend)).outcome, calls]).toEqual(['done', ['notify', 'delete']]);
+});
+
+test('the command line reads a printed key, and names a typing error in it', () => {
+  const paper = printedKeyOf('07'.repeat(32));
+  for (const typed of [paper, paper.replace('\n', ' ').toLowerCase()])
+    expect(readBackupKeys(typed).map((key) => key.reveal())).toEqual([new Uint8Array(32).fill(7)]);
+  expect(() => parseKey64(`Z${paper.slice(1)}`)).toThrow('line 1 of this key is mistyped');
+  expect(() => parseKey64('07'.repeat(30))).toThrow('expected 64 digits');
 });

@@ -53,6 +53,16 @@ class Scenario {
       },
       'start over': () => this.#startOver(phone),
       'turn off': () => agreeing((options) => account.turnOff(options)),
+      'a kill': () => {
+        const action = this.#pick([
+          () => account.turnOn({ printedKey: this.#give(phone) }),
+          () => account.unlock({ key: this.#give(phone, this.papers.at(-1)) }),
+          () => account.reportLostDevice({ printedKey: this.#give(phone) }),
+          () => this.#startOver(phone),
+          () => agreeing((options) => account.turnOff(options)),
+        ]);
+        return phone.killAfter(this.#pick([...Array(40).keys()]), action);
+      },
       'the storage hides': () => {
         const part = this.#pick(['.key.', '.replaced.', '.fleet.', 'keys/']);
         world.hides = (name) => name.includes(part);

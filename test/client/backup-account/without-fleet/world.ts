@@ -102,7 +102,13 @@ export class Phone {
   /** The actions for which the screen lock was shown. */
   readonly verified: string[] = [];
   clockOffsetMs = 0;
-  readonly #stores = { storage: memoryTexts(), keyStore: memoryTexts(), userId: crypto.randomUUID() };
+  /** How many more calls to its stores and the storage the app makes before it is killed. */
+  #callsLeft = Number.POSITIVE_INFINITY;
+  readonly #stores = {
+    storage: this.#untilKilled(memoryTexts()),
+    keyStore: this.#untilKilled(memoryTexts()),
+    userId: crypto.randomUUID(),
+  };
   readonly #world: World;
   readonly #options: Partial<BackupAccountOptions>;
   readonly #home: string;
@@ -115,13 +121,36 @@ export class Phone {
     this.restart();
   }
 
+  #untilKilled<T extends object>(store: T): T {
+    const guard =
+      (call: (...args: unknown[]) => unknown) =>
+      (...args: unknown[]) =>
+        this.#callsLeft-- > 0 ? call.apply(store, args) : Promise.reject(new Error('the app is killed'));
+    return new Proxy(store, {
+      get(target, name) {
+        const member = Reflect.get(target, name);
+        return typeof member === 'function' ? guard(member as Parameters<typeof guard>[0]) : member;
+      },
+    });
+  }
+
+  /** Runs an action, of which nothing is saved or stored after this many calls, and starts the app again. */
+  async killAfter(calls: number, action: () => unknown): Promise<void> {
+    this.#callsLeft = calls;
+    await Promise.try(action).catch((error: unknown) => {
+      if (this.#callsLeft >= 0) throw error;
+    });
+    this.#callsLeft = Number.POSITIVE_INFINITY;
+    this.restart();
+  }
+
   restart(hasFleet = this.hasFleet): void {
     this.hasFleet = hasFleet;
     this.account = openBackupAccount({
       clock: () => Date.now() + this.clockOffsetMs,
       ...(hasFleet && this.#world.fleet.optionsFor('dana')),
       ...this.#stores,
-      remote: this.#world.remote,
+      remote: this.#untilKilled(this.#world.remote),
       verifyPerson: ({ action }) => this.verified.push(action) > 0 && this.isWithOwner,
       ...this.#options,
     });
