@@ -27,6 +27,7 @@ import { firstRun } from './first-run.ts';
 import { fleetRecoveries } from './fleet-recoveries.ts';
 import { compare } from './goals.ts';
 import { heal, healUnderLoad } from './heal.ts';
+import { backupsInBrowser } from './history/in-browser.ts';
 import { history, historyShapes } from './history/main.ts';
 import { historyNight, historyNightTenfold } from './history/nights.ts';
 import { storageCost } from './history/storage-cost.ts';
@@ -127,6 +128,7 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   'history-shapes': () => historyShapes(quick),
   'history-night': () => historyNight(quick),
   'history-night-tenfold': () => historyNightTenfold(quick),
+  'backups-in-browser': () => backupsInBrowser(quick),
   'storage-cost': () => storageCost(quick),
   interfaces: () => interfaces(rows, scales),
   kotlin: () => nativeBench('kotlin', kotlinBench, quick),
@@ -147,6 +149,7 @@ const ON_REQUEST = [
   'history-shapes',
   'history-night',
   'history-night-tenfold',
+  'backups-in-browser',
   'storage-cost',
   'interfaces',
   'swift',

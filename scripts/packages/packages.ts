@@ -54,6 +54,7 @@ export const packages: readonly PackagePlan[] = [
       './node': 'src/client/platforms/node/index.ts',
       './browser': 'src/client/platforms/browser/index.ts',
       './history': 'src/client/history.ts',
+      './history/browser': 'src/client/platforms/browser/history/index.ts',
       './history/node': 'src/client/platforms/node/history/index.ts',
       './history/server': 'src/client/platforms/backend/history/index.ts',
       './notices': 'src/client/platforms/backend/notices/index.ts',
@@ -107,6 +108,7 @@ export async function restoreOnNewDevice(passcode: string) {
 |---|---|
 | \`@holdfast/client\` | \`openBackupAccount\`, for browsers, Node and React Native |
 | \`@holdfast/client/history/node\` | \`openBackups\`, \`sqliteDatabase\` and \`folderStorage\`, for Node and Electron |
+| \`@holdfast/client/history/browser\` | \`openBackups\`, \`sqliteDatabase\` and \`exportedDatabase\`, for pages and workers |
 | \`@holdfast/client/react-native\` | both objects, with native cryptography and files |
 | \`@holdfast/client/history\` | \`serverStorage\`, and the types of \`Backups\` |
 | \`@holdfast/client/history/server\`, \`@holdfast/client/signer\`, \`@holdfast/client/notices\` | your backend's part: the bucket's handler, the signer of logins, and the fleet's webhook |

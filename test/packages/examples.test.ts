@@ -8,6 +8,7 @@ import { packages } from '../../scripts/packages/packages.ts';
 
 const PROJECT = join(import.meta.dirname, '../..');
 const ENTRIES = packages.flatMap(({ entries }) => Object.values(entries)).map((file) => join(PROJECT, file));
+const BROWSER_ENTRY = join(PROJECT, 'src/client/platforms/browser/history/index.ts');
 
 /** What the examples expect the surrounding program to have. */
 const GIVEN = `
@@ -33,6 +34,7 @@ declare const authenticators: C.Authenticators, library: C.JsonAuthenticators, v
 declare const creationOptions: PublicKeyCredentialCreationOptions, requestOptions: PublicKeyCredentialRequestOptions;
 declare const database: { get(key: string): Promise<string | undefined>; put(key: string, text: string): Promise<void> };
 declare const login: (jwk?: object) => Promise<string>, askForPasscode: () => Promise<string>;
+declare const sqlite3: import('@sqlite.org/sqlite-wasm').Sqlite3Static, remote: ReturnType<typeof memoryStorage>;
 declare const sqlite: Parameters<typeof expoDatabase>[0];
 declare const decrypt: (backup: Uint8Array, key: Uint8Array) => void;
 declare const showWait: (seconds: number) => void, showRetry: (message: string) => void, tryAgainLater: () => void;
@@ -53,13 +55,18 @@ const examplesIn = (file: string): string[] =>
     ([, lines = '']) => lines.replace(/^ *\*/gm, ''),
   );
 
+async function importsOf(entries: readonly string[]): Promise<Map<string, string>> {
+  const imports = new Map<string, string>();
+  for (const entry of entries)
+    for (const name of Object.keys(await import(entry)))
+      imports.set(name, `import { ${name} } from '${entry}';`);
+  return imports;
+}
+
 it('every example in a docstring compiles', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-examples-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  const imports = new Map<string, string>();
-  for (const entry of ENTRIES)
-    for (const name of Object.keys(await import(entry)))
-      imports.set(name, `import { ${name} } from '${entry}';`);
+  const imports = await importsOf(ENTRIES);
 
   const files = globSync('src/**/*.ts', { cwd: PROJECT }).filter((file) => examplesIn(file).length > 0);
   expect(files).toEqual(
@@ -67,8 +74,10 @@ it('every example in a docstring compiles', async () => {
   );
   for (const file of files) {
     const given = /^src\/(transparency|protocol\/trust)\//.test(file) ? GIVEN_TO_VERIFY : GIVEN_TO_CLIENT;
+    // Each platform has its own `openBackups` and `sqliteDatabase`.
+    const own = file.includes('/browser/history/') ? await importsOf([BROWSER_ENTRY]) : [];
     const program = [
-      ...imports.values(),
+      ...new Map([...imports, ...own]).values(),
       GIVEN,
       given,
       ...examplesIn(file).flatMap((example) => example.match(IMPORTS) ?? []),

@@ -4,6 +4,7 @@ import { BackupAccount } from '../account/backup-account.ts';
 import type { ConfirmOptions } from '../account/options.ts';
 import type { RequirePerson } from '../account/person-check.ts';
 import type { ActionResult } from '../account/results.ts';
+import { inBackground } from '../history/concurrency.ts';
 import { explainFileError } from '../history/files/file-system.ts';
 import { digestOfIds } from '../history/format/epoch.ts';
 import type { Snapshot } from '../history/snapshot.ts';
@@ -106,11 +107,17 @@ export class Backups {
    */
   async status(options: CallOptions = {}): Promise<BackupsState> {
     checkCallOptions(options);
+    const { store, platform } = this.#setup;
+    const settle = (): Promise<void> => this.#runner.run(options, nothing, nothing, 'unknown');
     await this.#runner.account.load();
-    // Read the record directly while a call runs, because that call may not have read it yet.
-    await (this.#setup.store.isBusy
-      ? this.#runner.load()
-      : this.#runner.run(options, nothing, nothing, 'unknown'));
+    if (store.isBusy) {
+      // Read the record directly while a call runs, because that call may not have read it yet.
+      await this.#runner.load();
+    } else if (platform.otherTabs && (await store.isBusyInAnyTab())) {
+      // This tab counts as busy too until its turn comes, and then reads what the other has done.
+      void inBackground(settle());
+      await this.#runner.load();
+    } else await settle();
     return this.state;
   }
 

@@ -65,7 +65,16 @@ function checkPatterns(option: string, patterns: readonly string[]): void {
  */
 export function checkOptions(options: BackupsOptions): void {
   refuseUnknown(options, NAMES);
-  const { account, folder, database, exclude = [], rewrites = [], keepDays = 1, device, appVersion } = options;
+  const {
+    account,
+    folder,
+    database,
+    exclude = [],
+    rewrites = [],
+    keepDays = 1,
+    device,
+    appVersion,
+  } = options;
   const { checkBytesPerWeek, overdueDays, followLinks = [] } = options;
   demand(account instanceof BackupAccount, '"account", from openBackupAccount');
   demand(

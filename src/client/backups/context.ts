@@ -13,7 +13,7 @@ import { RETRY_DELAYS_MS } from '../history/retry.ts';
 import type { HistoryStorage } from '../history/storage/storage.ts';
 import type { HistoryCallOptions, HistoryOptions } from '../history/types.ts';
 import type { CallOptions } from '../vault/results.ts';
-import { Database } from './local/database.ts';
+import { Database, type DatabaseEnvironment, type LocalDatabase } from './local/database.ts';
 import type { DatabaseFile, Layout } from './local/layout.ts';
 import type { ListedDatabase, PathFunctions } from './local/listed-databases.ts';
 import type { RecordStore } from './local/record-store.ts';
@@ -24,6 +24,14 @@ import { RemoteHistory } from './remote/remote-history.ts';
 import { hasCode } from './state/problems.ts';
 import { type BackupRecord, EMPTY_RECORD, isForeign, matcherOf, type RecordChange } from './state/record.ts';
 
+/** The other tabs and workers of a browser that use the same folder. */
+export interface OtherTabs {
+  /** Tells them that a call has begun. */
+  notify(): void;
+  /** @returns a function that stops the listening */
+  watch(listener: () => void): () => void;
+}
+
 /** The functions and defaults that a platform adds to the app's options. */
 export interface BackupsPlatform extends PathFunctions {
   files(signal?: AbortSignal): FileSystem;
@@ -32,6 +40,11 @@ export interface BackupsPlatform extends PathFunctions {
   stateOf(accountId: string): Required<Pick<HistoryOptions, 'state' | 'stateName' | 'cache'>>;
   /** Runs the work while no other process uses the folder. */
   withLock?<T>(work: () => Promise<T>, signal: AbortSignal | undefined): Promise<T>;
+  readonly otherTabs?: OtherTabs;
+  /** True if a database can outlive the folder's deletion, although its path is in the folder. */
+  readonly keepsDatabasesApart?: boolean;
+  /** Takes the place of `Database`, for a database that is no ordinary file. */
+  localDatabase?(file: DatabaseFile, environment: DatabaseEnvironment): LocalDatabase | undefined;
 }
 
 /** The state that all calls of one `Backups` object share. */
@@ -63,8 +76,8 @@ export class BackupsContext implements BackupsSetup {
   readonly progress: Progress;
   readonly files: FileSystem;
   /** The app's first database. */
-  readonly database: Database | undefined;
-  readonly databases: readonly Database[];
+  readonly database: LocalDatabase | undefined;
+  readonly databases: readonly LocalDatabase[];
   /** The adapters that are known to have no connection, so that their `whileClosed` may fail for that reason. */
   readonly unopened = new Set<AppDatabase>();
   readonly clock: () => number;
@@ -85,11 +98,11 @@ export class BackupsContext implements BackupsSetup {
     this.control = { signal };
     this.progress = new Progress((progress) => onProgress?.(progress));
     this.files = platform.files(signal);
-    const environment = { files: this.files, signal, pausesMs, owner };
-    this.databases = listed.map(
-      (database, at) =>
-        new Database(database, layout.databases[at] as DatabaseFile, { ...environment, isMain: at === 0 }),
-    );
+    this.databases = listed.map((database, at) => {
+      const file = layout.databases[at] as DatabaseFile;
+      const environment = { files: this.files, signal, pausesMs, owner, isMain: at === 0 };
+      return platform.localDatabase?.(file, environment) ?? new Database(database, file, environment);
+    });
     this.database = this.databases[0];
     this.clock = BackupAccount.runnerOf(account).clock;
   }
@@ -113,6 +126,7 @@ export class BackupsContext implements BackupsSetup {
 
   /** Saves that the app has deleted these files, unless the folder is another account's. */
   async noteDeleted(names: readonly string[]): Promise<void> {
+    for (const name of names) await this.files.refresh?.(this.layout.pathOf(name));
     await this.#writableStore.noteDeleted(
       this.platform.files(),
       names,

@@ -16,7 +16,7 @@ import { askToLoseUnsaved, saveBeforeSignOut } from './actions/sign-out.ts';
 import { BackupsContext, type BackupsSetup, storageOf } from './context.ts';
 import { hasData } from './local/app-data.ts';
 import { claimFolder } from './local/owner.ts';
-import { settle } from './local/settle.ts';
+import { refreshFiles, settle } from './local/settle.ts';
 import type { DatabaseUse } from './local/swap.ts';
 import type { BackupsCallOptions } from './options.ts';
 import { actionResultOf, backupProblemOf, OTHER_ACCOUNT, refuseForeign } from './state/problems.ts';
@@ -94,6 +94,8 @@ export class BackupsRunner implements OpenFolder {
     };
     const context = new BackupsContext(this.#setup, { signal, onProgress: report });
     const turn = async (): Promise<T> => {
+      if (use !== 'unknown') platform.otherTabs?.notify();
+      await refreshFiles(context, use);
       await claimFolder(context);
       if (isForeign(context.record, owner)) return ifForeign(context);
       await settle(context, use);

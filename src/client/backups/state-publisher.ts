@@ -79,7 +79,7 @@ export class BackupsPublisher {
    * @param load reads the record
    */
   subscribe(listener: (state: BackupsState) => void, load: () => Promise<unknown>): () => void {
-    const { options, store } = this.#setup;
+    const { options, store, platform } = this.#setup;
     let reported = this.state;
     const report = (): void => {
       if (!store.listeners.has(onChange) || this.state === reported) return;
@@ -102,10 +102,13 @@ export class BackupsPublisher {
       (timer as { unref?: () => void }).unref?.();
     };
     checkLater();
-    void load().then(onChange, onChange);
+    const reload = (): void => void load().then(onChange, onChange);
+    const stopWatching = platform.otherTabs?.watch(reload);
+    reload();
     return () => {
       store.listeners.delete(onChange);
       unsubscribe();
+      stopWatching?.();
       clearTimeout(timer);
     };
   }

@@ -22,10 +22,20 @@ export function inTurn<T>(name: string, work: () => Promise<T>, signal?: AbortSi
   return result;
 }
 
+function webLocks(): LockManager | undefined {
+  const isBrowser = typeof document !== 'undefined' || 'WorkerGlobalScope' in globalThis;
+  return isBrowser ? globalThis.navigator?.locks : undefined;
+}
+
+/** Tells whether a tab or a worker of a browser is running work of this name. */
+export async function isTurnOfAnyTab(name: string): Promise<boolean> {
+  const { held = [] } = (await webLocks()?.query()) ?? {};
+  return held.some((lock) => lock.name === `holdfast ${name}`);
+}
+
 /** Runs the work under a Web Lock in a browser, because its tabs and workers share their storage too. */
 async function inTurnOfTabs<T>(name: string, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
-  const isBrowser = typeof document !== 'undefined' || 'WorkerGlobalScope' in globalThis;
-  const locks = isBrowser ? globalThis.navigator?.locks : undefined;
+  const locks = webLocks();
   if (locks === undefined) return work();
   try {
     return await locks.request(`holdfast ${name}`, signal ? { signal } : {}, work);

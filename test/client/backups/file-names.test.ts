@@ -47,7 +47,7 @@ it('a restore says that the device cannot hold a name, and offers no retry for i
   // Windows refuses such a name with this code.
   const refusing = vi.spyOn(nodeFileSystem, 'rename').mockImplementation((from, to) => {
     if (to.includes('?')) throw Object.assign(new Error('no such file'), { code: 'ENOENT' });
-    rename(from, to);
+    void rename(from, to);
   });
   onTestFinished(() => refusing.mockRestore());
   const next = await world.phone();

@@ -130,7 +130,7 @@ it.each([1, 2, 3, 4])(
     using _ = vi.spyOn(nodeFileSystem, 'rename').mockImplementation((from, to) => {
       const isOfExchange = [from, to].some((path) => /\/data\/\w+\.db$/.test(path));
       if (isOfExchange && ++renames === failing) throw Object.assign(new Error('busy'), { code: 'EBUSY' });
-      rename(from, to);
+      void rename(from, to);
     });
     expect(await app.restore()).toMatchObject({ kind: 'unavailable' });
     await app.start();
@@ -156,7 +156,7 @@ describe('after a kill', () => {
         const isCommit = to.endsWith('/record') && readFileSync(from, 'utf8').includes('"commit"');
         if (isCommit) stepsLeft = Math.min(stepsLeft, step);
         takeStep();
-        rename(from, to);
+        void rename(from, to);
         if (to.endsWith('/record') && !isCommit) stepsLeft = Number.POSITIVE_INFINITY;
       }),
       vi
@@ -299,7 +299,7 @@ it('a refused database stays if the app has used it since a kill stopped the und
   const spy = vi.spyOn(nodeFileSystem, 'rename').mockImplementation((from, to) => {
     if (from === join(app.folder, 'messages.db') && ++departures === 2)
       throw Object.assign(new Error('the process is dead'), { code: 'EIO' });
-    rename(from, to);
+    void rename(from, to);
   });
   await app.restore();
   spy.mockRestore();

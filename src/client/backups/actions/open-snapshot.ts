@@ -25,6 +25,7 @@ async function showsNothingNew(context: BackupsContext, snapshot: Snapshot): Pro
   const { id } = snapshot.info;
   if (isForeign(record, owner)) return false;
   if (id === record.chosen) return true;
+  await context.files.refresh?.(layout.folder);
 
   // Even the last backup has the messages and files that were deleted since.
   if (id !== (record.last?.id ?? record.restoredFrom) || !(await hasData(context))) return false;

@@ -266,7 +266,7 @@ async function readOldKey(
 ): Promise<string | undefined> {
   if (context.database === undefined || !hadData || downloaded.staged.size === 0) return undefined;
   const key = await readKey(context);
-  for (const [{ path }, { hasCipher }] of marked) await requireWayToKey(context, path, hasCipher, key);
+  for (const [{ path }, data] of marked) await requireWayToKey(context, path, data, key);
   return key;
 }
 

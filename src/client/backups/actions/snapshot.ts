@@ -89,6 +89,7 @@ function itemOfCopy(context: BackupsContext, copy: ReadableCopy): Item {
 
 /** @param mayUpload as in `SnapshotOptions` */
 export async function itemsOfFolder(context: BackupsContext, mayUpload: SnapshotOptions['mayUpload']) {
+  await context.files.refresh?.(context.layout.folder);
   const list = listFiles(context, mayUpload);
   const items: Item[] = [];
   for await (const item of list.itemsIn(context.layout.folder, {

@@ -7,7 +7,7 @@ import type { SizedItem } from '../../history/format/record.ts';
 import type { BackupsContext } from '../context.ts';
 import { withMark } from '../state/record.ts';
 import { type ChangedChunks, ChunkIsGone } from './changed-chunks.ts';
-import type { CopiedData, Database, MarkedData } from './database.ts';
+import type { CopiedData, LocalDatabase, MarkedData } from './database.ts';
 import { readKey, requireWayToKey } from './database-key.ts';
 import type { Integrity } from './integrity.ts';
 import type { DatabaseFile } from './layout.ts';
@@ -67,8 +67,8 @@ export async function hasData(context: BackupsContext): Promise<boolean> {
 }
 
 /** Lists the app's databases that exist, and are not empty files. */
-export async function presentDatabases({ files, databases }: BackupsContext): Promise<Database[]> {
-  const present: Database[] = [];
+export async function presentDatabases({ files, databases }: BackupsContext): Promise<LocalDatabase[]> {
+  const present: LocalDatabase[] = [];
   for (const database of databases) if (await hasContent(files, database.file)) present.push(database);
   return present;
 }
@@ -82,11 +82,13 @@ const joinStamps = (stamps: readonly string[]): string => stamps.join('|');
 
 /** Returns a string that changes with each write to any of the app's databases. */
 export async function stampOfDatabases(context: BackupsContext): Promise<string> {
-  return joinStamps((await presentDatabases(context)).map((database) => database.stamp()));
+  const present = await presentDatabases(context);
+  return joinStamps(await Promise.all(present.map((database) => database.stamp())));
 }
 
 async function hasFiles(context: BackupsContext): Promise<boolean> {
   const { folder } = context.layout;
+  await context.files.refresh?.(folder);
   if (context.files.find(folder) === undefined) return false;
   const list = listFiles(context);
   return !(await list.itemsIn(folder, {}).next()).done || list.irregular.length > 0;
@@ -126,6 +128,7 @@ export function stampOfFile({ files, layout }: BackupsContext, name: string): st
 export async function stampsOfFiles(context: BackupsContext): Promise<ReadonlyMap<string, string>> {
   const { files, layout } = context;
   const stamps = new Map<string, string>();
+  await files.refresh?.(layout.folder);
   if (files.find(layout.folder) === undefined) return stamps;
   for await (const { name } of listFiles(context).itemsIn(layout.folder, {})) {
     const stamp = stampOfFile(context, name);
@@ -171,7 +174,7 @@ async function copyDatabases(context: BackupsContext): Promise<PreparedData> {
   }
   if (key !== (await readKey(context)))
     fail('store-unavailable', 'the key of the database changed during its copy');
-  for (const { path, hasCipher } of copied) await requireWayToKey(context, path, hasCipher, key);
+  for (const data of copied) await requireWayToKey(context, data.path, data, key);
   const [main] = copied;
   if (main?.database !== context.layout.main) fail('missing', `there is no ${context.layout.main.path}`);
   return {

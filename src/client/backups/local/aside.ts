@@ -32,11 +32,11 @@ export function moveFileAside(
   { files, layout, record }: BackupsContext,
   name: string,
   id: string | undefined,
-): void {
+): void | Promise<void> {
   if (id === undefined || !record.aside.some((aside) => aside.id === id)) return;
   const path = `${layout.filesAsideFor(id, layout.volumeOf(name))}/${name}`;
   files.makeFolders(parentOf(path));
-  files.rename(layout.pathOf(name), path);
+  return files.rename(layout.pathOf(name), path);
 }
 
 export async function removeAside(context: BackupsContext, id: string): Promise<void> {

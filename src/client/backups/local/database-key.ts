@@ -10,6 +10,7 @@ import { secretOf } from '../../vault/account.ts';
 import type { BackupsContext } from '../context.ts';
 import type { DatabaseKey } from '../options.ts';
 import type { ReplacedData } from '../state/record.ts';
+import type { MarkedData } from './database.ts';
 import { readStart, SQLITE_HEADER } from './sqlite-files.ts';
 
 const NO_WAY_TO_KEY =
@@ -53,10 +54,10 @@ export function requireKeyOption({ options }: BackupsContext): void {
 export async function requireWayToKey(
   context: BackupsContext,
   file: string,
-  hasCipher: boolean,
+  { hasCipher, isExport }: Pick<MarkedData, 'hasCipher' | 'isExport'>,
   key: string | undefined,
 ): Promise<void> {
-  if (key !== undefined || context.options.databaseKey === 'kept-elsewhere') return;
+  if (isExport || key !== undefined || context.options.databaseKey === 'kept-elsewhere') return;
   const start = await readStart(context.files, file);
   if (!hasCipher && (start === '' || start === SQLITE_HEADER)) return;
   requireKeyOption(context);

@@ -33,6 +33,8 @@ const PIECE_BYTES = 1 << 20;
 export interface MarkedData extends DatabaseMarks, Integrity {
   /** True if the database is encrypted with SQLCipher. Other encryption shows only in the file's header. */
   readonly hasCipher: boolean;
+  /** True if it is the app's own export, and no SQLite file. */
+  readonly isExport?: boolean;
   /** False if none of the app's tables has a row. */
   readonly hasRows: boolean;
 }
@@ -75,7 +77,7 @@ function* writesSeenBy(connection: Connection): Steps<string> {
   return counts.join();
 }
 
-interface DatabaseEnvironment {
+export interface DatabaseEnvironment {
   readonly files: FileSystem;
   readonly signal: AbortSignal | undefined;
   readonly pausesMs: readonly number[];
@@ -83,6 +85,11 @@ interface DatabaseEnvironment {
   readonly owner: string;
   /** Whether it is the first database, which alone gets marks. */
   readonly isMain: boolean;
+}
+
+/** What a call does with one of the app's databases. */
+export interface LocalDatabase extends Omit<Database, 'stamp'> {
+  stamp(): string | Promise<string>;
 }
 
 export class Database {

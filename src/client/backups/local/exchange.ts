@@ -76,11 +76,11 @@ async function syncFoldersOf({ files }: BackupsContext, moves: readonly Move[]):
   for (const folder of folders) await files.syncFolder(folder);
 }
 
-function moveAside({ files }: BackupsContext, { path, aside }: Move): void {
+async function moveAside({ files }: BackupsContext, { path, aside }: Move): Promise<void> {
   files.releaseDatabase?.(path);
   // Move the database before its logs, because it is not complete without them.
   for (const suffix of ['', ...LOG_SUFFIXES])
-    if (files.find(path + suffix)?.bytes) files.rename(path + suffix, aside + suffix);
+    if (files.find(path + suffix)?.bytes) await files.rename(path + suffix, aside + suffix);
   // Remove the empty files, and the shared memory, which SQLite would apply to the incoming file.
   for (const suffix of ['', ...SIDECAR_SUFFIXES]) if (files.find(path + suffix)) files.remove(path + suffix);
 }
@@ -96,11 +96,11 @@ export async function exchangeDatabases(
   const folders = moves.flatMap(({ path, aside }) => [parentOf(path), parentOf(aside)]);
   for (const changed of folders.flatMap((folder) => files.makeFolders(folder)))
     await files.syncFolder(changed);
-  if (!hasAnyArrived(context, moves)) for (const move of moves) moveAside(context, move);
+  if (!hasAnyArrived(context, moves)) for (const move of moves) await moveAside(context, move);
   await syncFoldersOf(context, moves);
   await switchKey();
   for (const { from, to } of [...moves].reverse().flatMap(({ arrivals }) => arrivals))
-    if (files.find(from)) files.rename(from, to);
+    if (files.find(from)) await files.rename(from, to);
   await syncFoldersOf(context, moves);
 }
 
@@ -113,11 +113,11 @@ export async function abortExchange(
   const { files } = context;
   const moves = movesOf(context, exchange);
   for (const { from, to } of moves.flatMap(({ arrivals }) => [...arrivals].reverse()))
-    if (!files.find(from)) files.rename(to, from);
+    if (!files.find(from)) await files.rename(to, from);
   await switchKeyBack();
   for (const { path, aside } of [...moves].reverse())
     for (const suffix of [...LOG_SUFFIXES, ''])
-      if (files.find(aside + suffix)) files.rename(aside + suffix, path + suffix);
+      if (files.find(aside + suffix)) await files.rename(aside + suffix, path + suffix);
   await syncFoldersOf(context, moves);
 }
 

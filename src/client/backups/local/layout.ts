@@ -10,7 +10,7 @@ import type { BackupsOptions } from '../options.ts';
  * The SDK's own folder, which backups exclude. It is in the app's folder, so that it moves and is deleted
  * with the data.
  */
-const OWN_FOLDER = '.holdfast-backups';
+export const OWN_FOLDER = '.holdfast-backups';
 
 /** The file that holds the marks (lineage markers) of an app without a database. */
 export const MARKS_FILE = '.holdfast-marks';

@@ -20,6 +20,16 @@ export interface PathFunctions {
   readonly mayCreate?: ((path: string) => boolean) | undefined;
 }
 
+/** Removes `.` and `..` from an absolute path, because `Backups` compares paths as strings. */
+export function withoutDots(path: string): string {
+  const parts: string[] = [];
+  for (const part of path.split(/\/+/)) {
+    if (part === '..') parts.pop();
+    else if (part !== '.') parts.push(part);
+  }
+  return parts.join('/');
+}
+
 /** @throws `configuration` for a database that could not be restored */
 export function listDatabases(
   given: BackupsOptions['database'],

@@ -10,7 +10,7 @@ import type { BackupsContext } from '../context.ts';
 import { refuseForeign } from '../state/problems.ts';
 import { clearedFor, isForeign } from '../state/record.ts';
 import { hasAnything, presentDatabases } from './app-data.ts';
-import type { Database } from './database.ts';
+import type { LocalDatabase } from './database.ts';
 
 /**
  * Finds the owner of a folder whose record names none. Release 0.8 wrote no owner, but the key of its last backup
@@ -39,8 +39,10 @@ export async function claimFolder(context: BackupsContext): Promise<void> {
   await claimFolder(context);
 }
 
-const databasesOutside = async (context: BackupsContext): Promise<Database[]> =>
-  (await presentDatabases(context)).filter(({ file }) => file.isOutside);
+const databasesOutside = async (context: BackupsContext): Promise<LocalDatabase[]> =>
+  (await presentDatabases(context)).filter(
+    ({ file }) => file.isOutside || context.platform.keepsDatabasesApart,
+  );
 
 /**
  * Makes sure that the folder and the database are this account's. Call it before anything of them is uploaded.

@@ -1,7 +1,7 @@
 /** Stores a folder's `BackupRecord` on disk, and shares it in memory among all objects that use that folder. */
 import { fail, propertiesOf } from '#protocol/base';
 import type { FileSystem } from '../../history/files/file-system.ts';
-import { inTurn } from '../../vault/call-queue.ts';
+import { inTurn, isTurnOfAnyTab } from '../../vault/call-queue.ts';
 import { withVanishedFilesApart } from '../state/old-losses.ts';
 import {
   type BackupRecord,
@@ -54,6 +54,11 @@ export class RecordStore {
 
   get isBusy(): boolean {
     return this.#busyCount > 0;
+  }
+
+  /** Tells whether a call is running in any tab of a browser. */
+  isBusyInAnyTab(): Promise<boolean> {
+    return isTurnOfAnyTab(`backups of ${this.#path}`);
   }
 
   /** The progress of the running call. */
@@ -148,6 +153,7 @@ export class RecordStore {
 
   /** @returns false if the file may have changed, so that it must be read */
   async #append(files: FileSystem, names: readonly string[]): Promise<boolean> {
+    await files.refresh?.(this.#path);
     if (this.#unsaved !== undefined || files.stat(this.#path).stamp !== this.#stamp) return false;
     this.#written = undefined;
     await appendJsonLines(files, this.#path, [names]);
@@ -164,6 +170,7 @@ export class RecordStore {
    * missing.
    */
   async #read(files: FileSystem): Promise<BackupRecord> {
+    await files.refresh?.(this.#path);
     // A list of awaited files can be so long that a second copy would not fit into memory.
     if (this.#written?.awaited.length && files.find(this.#path)?.stamp === this.#stamp) return this.#written;
     const [saved, ...deletions] = await readJsonLines(files, this.#path);

@@ -4,8 +4,16 @@ import type { BackupsContext } from '../context.ts';
 import { hasAnything } from './app-data.ts';
 import { removeEmptyAside } from './aside.ts';
 import { settleDelivered } from './delivered.ts';
+import { MARKS_FILE } from './layout.ts';
 import { type DatabaseUse, resumeSwap } from './swap.ts';
 import { removeTree } from './text-files.ts';
+
+/** Lets the file system see what others have changed. A call that only reads the state skips the app's files, which may be many. */
+export async function refreshFiles({ files, layout }: BackupsContext, use: DatabaseUse): Promise<void> {
+  const own = [layout.own, ...layout.databases.map(({ ownFolder }) => ownFolder), layout.pathOf(MARKS_FILE)];
+  const paths = new Set(use === 'unknown' ? own : [layout.folder, ...own]);
+  for (const path of paths) await files.refresh?.(path);
+}
 
 /** Removes copies and downloads that no restore will use. */
 export function removeLeftovers({ files, layout, record }: BackupsContext): void {

@@ -5,6 +5,7 @@ import { parentOf } from '../../history/files/restore-files.ts';
 import { streamOf } from '../../history/source.ts';
 
 export async function readBytes(files: FileSystem, path: string): Promise<Uint8Array | undefined> {
+  await files.refresh?.(path);
   if (files.find(path)?.kind !== 'file') return undefined;
   const pieces: Uint8Array[] = [];
   for await (const piece of files.read(path)) pieces.push(new Uint8Array(piece));
@@ -41,11 +42,11 @@ export async function writeJsonLines(
 ): Promise<void> {
   for (const changed of files.makeFolders(parentOf(path))) await files.syncFolder(changed);
   // Rescue a leftover `.new` file first. It may be the only version, if Expo was interrupted.
-  if (files.find(`${path}.new`) && !files.find(path)) files.rename(`${path}.new`, path);
+  if (files.find(`${path}.new`) && !files.find(path)) await files.rename(`${path}.new`, path);
   files.remove(`${path}.new`);
   await files.write(`${path}.new`, 0, streamOf([utf8(linesOf(values))]));
   await files.syncFile(`${path}.new`);
-  files.rename(`${path}.new`, path);
+  await files.rename(`${path}.new`, path);
   await files.syncFolder(parentOf(path));
 }
 

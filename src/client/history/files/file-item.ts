@@ -93,6 +93,7 @@ export class ListedFile implements Item {
     const listed = this.#listed;
     this.#listed = undefined;
     if (listed !== undefined) return listed;
+    await files.refresh?.(pathOf(this.name));
     const info = files.stat(pathOf(this.name));
     this.#changedMs = info.changedMs;
     this.modifiedMs = storableDate(info.modifiedMs);

@@ -29,6 +29,11 @@ export interface DiskSpace {
 export type ReadDatabase = (path: string, offset: number, buffer: Uint8Array) => Uint8Array;
 
 export interface FileSystem {
+  /**
+   * Reads what is at a path and below it, on a platform that can do so only asynchronously. Its `stat`, `find` and
+   * `list` see the SDK's own changes at once, and those of others only after this.
+   */
+  refresh?(path: string): Promise<void>;
   /** Describes a file or a folder. It follows links. */
   stat(path: string): FileInfo;
   /**
@@ -83,7 +88,7 @@ export interface FileSystem {
   isOpen?(path: string): boolean;
   /** Sets a file's date, if the platform can. */
   setModified?(path: string, timeMs: number): void;
-  rename(from: string, to: string): void;
+  rename(from: string, to: string): void | Promise<void>;
   /** Removes a file or an empty folder. A missing one is no error. */
   remove(path: string): void;
   /** Removes a file like `remove`, but does not block the app while the system frees a large file's space. */

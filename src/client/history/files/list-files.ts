@@ -76,7 +76,7 @@ export class FileList {
     }
   }
 
-  /** Lists the files below a folder, each named by its path in it. */
+  /** Lists the files below a folder, each named by its path in it. Call `FileSystem.refresh` first. */
   itemsIn(folder: string, options: Pick<BackupItem, 'compress'>): AsyncGenerator<Item> {
     const origin = this.#originOf({ ...options, name: '', file: `${folder}/` });
     return this.#walk(origin, this.#namesIn('', folder));

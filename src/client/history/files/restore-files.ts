@@ -55,7 +55,7 @@ export interface Placement {
   /** Tells whether the name belongs to a file that the app has open, so that nothing may be put there. */
   isInUse?(name: string, there: FileInfo | undefined): Promise<boolean>;
   /** Called just before a file is overwritten. It may move that file away. */
-  onOverwrite?(name: string): void;
+  onOverwrite?(name: string): void | Promise<void>;
   /** Called once the file has its final name and the snapshot's content. */
   onPlaced(name: string): void;
 }
@@ -138,6 +138,7 @@ class FolderRestore {
   }
 
   async #plan(chosen: readonly ItemInfo[]): Promise<ReadonlyMap<string, number>> {
+    await this.#files.refresh?.(this.#root);
     const parents = this.#files.makeFolders(this.#root);
     this.#makeFolder(this.#staging);
     // Delete the partial files of other snapshots, which may take the room that this one needs.
@@ -289,6 +290,7 @@ class FolderRestore {
     const path = `${this.#root}/${name}`;
     await this.#syncPart(part);
     await this.#files.yieldToEventLoop();
+    await this.#files.refresh?.(path);
     if (!this.#newFolders.has(parentOf(path))) await this.#requireUnused(name, this.#files.find(path));
     this.#refuseLogs(name);
     if (this.#files.find(part)?.bytes !== bytes) fail('path', 'another process restores into this folder');
@@ -296,8 +298,10 @@ class FolderRestore {
     if (this.#options.placement?.isWanted(name) === false) return;
     const there = this.#files.find(path);
     this.#requireFreePlace(name, there);
-    if (there?.bytes) this.#options.placement?.onOverwrite?.(name);
-    this.#files.rename(part, path);
+    const moving = there?.bytes ? this.#options.placement?.onOverwrite?.(name) : undefined;
+    if (moving !== undefined) await moving;
+    const renaming = this.#files.rename(part, path);
+    if (renaming !== undefined) await renaming;
     this.#options.placement?.onPlaced(name);
   }
 

@@ -1,6 +1,7 @@
 /** `Backups` with the files of a phone, and the app's server as its storage. */
 import type { BackupAccount } from '../../account/backup-account.ts';
 import { Backups } from '../../backups/backups.ts';
+import { withoutDots } from '../../backups/local/listed-databases.ts';
 import type { BackupsOptions } from '../../backups/options.ts';
 import { absolutePath, fileSystemOf } from './files.ts';
 import { historyStateOn, type ServerOptions, serverStorageOn } from './history-settings.ts';
@@ -11,15 +12,7 @@ export interface MobileBackupsOptions
   extends Omit<BackupsOptions, 'account' | 'remote'>,
     Partial<ServerOptions> {}
 
-/** Removes `.` and `..`, because `Backups` compares paths as strings. */
-function locate(path: string, base?: string): string {
-  const parts: string[] = [];
-  for (const part of absolutePath(path, base).split(/\/+/)) {
-    if (part === '..') parts.pop();
-    else if (part !== '.') parts.push(part);
-  }
-  return parts.join('/');
-}
+const locate = (path: string, base?: string): string => withoutDots(absolutePath(path, base));
 
 /**
  * Opens `Backups` on a phone.

@@ -1,0 +1,54 @@
+/** Lets a tab make all other tabs and workers close a database, and keeps them from opening it until it is replaced. */
+
+/** How often the others are asked. One of them may have been opening the database when the last message came. */
+const ASK_INTERVAL_MS = 200;
+
+export class SharedUse {
+  readonly #name: string;
+  readonly #onAsked: () => void;
+  #end: (() => void) | undefined;
+
+  /** @param onAsked closes the database, and calls `end` */
+  constructor(path: string, onAsked: () => void) {
+    this.#name = `holdfast users of ${path}`;
+    this.#onAsked = onAsked;
+  }
+
+  /** Waits while another tab replaces the database, and then counts as one of its users. */
+  begin(): Promise<void> {
+    if (this.#end !== undefined) return Promise.resolve();
+    return new Promise((begun, failed) => {
+      const use = (): Promise<void> =>
+        new Promise((ended) => {
+          const channel = new BroadcastChannel(this.#name);
+          channel.onmessage = this.#onAsked;
+          this.#end = () => {
+            channel.close();
+            ended();
+          };
+          begun();
+        });
+      navigator.locks.request(this.#name, { mode: 'shared' }, use).catch(failed);
+    });
+  }
+
+  end(): void {
+    this.#end?.();
+    this.#end = undefined;
+  }
+
+  /** Runs the work once no tab uses the database. */
+  async exclusively(work: () => Promise<void>): Promise<void> {
+    const channel = new BroadcastChannel(this.#name);
+    const asking = setInterval(() => channel.postMessage('close'), ASK_INTERVAL_MS);
+    try {
+      await navigator.locks.request(this.#name, () => {
+        clearInterval(asking);
+        return work();
+      });
+    } finally {
+      clearInterval(asking);
+      channel.close();
+    }
+  }
+}
