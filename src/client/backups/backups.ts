@@ -20,6 +20,7 @@ import { cancelRestore, restore } from './actions/restore.ts';
 import { checkCallOptions, checkOptions } from './check-options.ts';
 import { BackupsContext, type BackupsPlatform, type BackupsSetup } from './context.ts';
 import { openDatabases } from './local/app-callback.ts';
+import { writeAside } from './local/aside.ts';
 import { Layout } from './local/layout.ts';
 import { listDatabases } from './local/listed-databases.ts';
 import { RecordStore } from './local/record-store.ts';
@@ -68,6 +69,16 @@ export class Backups {
   /** @internal Detaches an object that the app has closed, so that a sign-out no longer borrows its database. */
   static release(backups: Backups): void {
     backups.#runner.release();
+  }
+
+  /** @internal Lets a platform save a content of a database that it is about to overwrite. */
+  static keepAsReplaced(
+    backups: Backups,
+    path: string,
+    id: string,
+    content: AsyncIterable<Uint8Array>,
+  ): Promise<void> {
+    return writeAside(new BackupsContext(backups.#setup, {}), path, id, content);
   }
 
   /** The latest state. It is empty until the first call or subscription has read the disk. */
@@ -322,6 +333,7 @@ export class Backups {
     if (!Array.isArray(paths)) fail('configuration', 'pass a list of paths');
     const names = paths.map((path) => layout.nameOf(platform.locate(path, layout.folder)));
     await new BackupsContext(this.#setup, {}).noteDeleted(names).catch(explainFileError);
+    platform.otherTabs?.notify();
   }
 
   /** Creates a `BackupsContext` that only reads the storage, and so does not wait for other calls. */

@@ -26,7 +26,7 @@ import { type BackupRecord, EMPTY_RECORD, isForeign, matcherOf, type RecordChang
 
 /** The other tabs and workers of a browser that use the same folder. */
 export interface OtherTabs {
-  /** Tells them that a call has begun. */
+  /** Tells them that a call has begun, or has changed the record. */
   notify(): void;
   /** @returns a function that stops the listening */
   watch(listener: () => void): () => void;

@@ -109,12 +109,15 @@ export class BackupsRunner implements OpenFolder {
     abortIfEnded();
     watchers.set(controller, abortIfEnded);
     store.calls.add(controller);
+    // A running restore must learn of the files that another tab deletes.
+    const stopWatching = platform.otherTabs?.watch(() => void inBackground(this.load()));
     given?.addEventListener('abort', abortIfEnded);
     try {
       return await store.exclusively(lockedTurn, signal).catch(explainFileError);
     } finally {
       watchers.delete(controller);
       store.calls.delete(controller);
+      stopWatching?.();
       given?.removeEventListener('abort', abortIfEnded);
     }
   }

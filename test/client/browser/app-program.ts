@@ -21,6 +21,8 @@ export interface Design {
   readonly userId?: string;
   /** The app refuses a database with a later schema. */
   readonly schema?: number;
+  /** The app reads the state, and does not call `start`. */
+  readonly skipsStart?: boolean;
 }
 
 const FOLDER = 'app';
@@ -86,29 +88,35 @@ async function agreeing(action: (options: object) => Promise<ActionResult>): Pro
   return result;
 }
 
-/** Stops everything for good just before the change of a file with this number, as if the tab were closed. */
-function stopAt(step: number): Promise<'stopped'> {
-  let left = step;
-  return new Promise((stopped) => {
-    const changes = [
-      [FileSystemFileHandle, ['move', 'createWritable', 'createSyncAccessHandle']],
-      [FileSystemDirectoryHandle, ['removeEntry']],
-    ] as const;
-    for (const [type, names] of changes) {
-      const prototype = type.prototype as unknown as Record<string, (...given: unknown[]) => unknown>;
-      for (const name of names) {
-        const real = prototype[name];
-        if (real === undefined) continue;
-        prototype[name] = function (...given) {
-          left -= 1;
-          if (left >= 0) return real.apply(this, given);
-          stopped('stopped');
-          return new Promise(() => undefined);
-        };
-      }
+/**
+ * Runs the work once, just before a call that matches.
+ * @param pattern for texts such as `move notes.db notes.db.incoming` and `fetch /bucket/snapshots/1 PUT`
+ * @param skipped how many matching calls go first
+ */
+function before(pattern: string, skipped: number, work: () => unknown): void {
+  let left = skipped;
+  const calls = [
+    [FileSystemFileHandle.prototype, ['move', 'createWritable', 'createSyncAccessHandle']],
+    [FileSystemDirectoryHandle.prototype, ['getFileHandle', 'removeEntry']],
+    [globalThis, ['fetch']],
+  ] as unknown as [Record<string, (...given: unknown[]) => unknown>, string[]][];
+  for (const [owner, names] of calls)
+    for (const name of names) {
+      const real = owner[name];
+      if (real === undefined) continue;
+      owner[name] = async function (...given) {
+        const [first, second] = given;
+        const { method, create } = Object(second);
+        const words = typeof first === 'string' ? [first, method ?? create] : [this['name'], second];
+        if (new RegExp(pattern).test([name, ...words].join(' ')) && left-- === 0) await work();
+        return real.apply(this, given);
+      };
     }
-  });
 }
+
+/** Lets such a call hang, so that the test can close the tab at that step. */
+const stopBefore = (pattern: string, skipped: number): Promise<'stopped'> =>
+  new Promise((stopped) => before(pattern, skipped, () => new Promise(() => stopped('stopped'))));
 
 const commands = {
   async start(design: Design) {
@@ -118,11 +126,11 @@ const commands = {
     account = openBackupAccount({ userId, remote, verifyPerson: () => true });
     backups = openBackups({ account, folder: FOLDER, database, device });
     backups.subscribe(() => undefined);
-    return backups.start();
+    return design.skipsStart ? backups.status() : backups.start();
   },
   turnOn: (printedKey: string) => account.turnOn({ printedKey }),
   unlock: (key: string) => account.unlock({ key }),
-  signOut: () => account.signOut(),
+  signOut: (options?: Parameters<BackupAccount['signOut']>[0]) => account.signOut(options),
   state: () => backups.state,
   devices: () => backups.devices(),
   list: () => backups.list(),
@@ -132,9 +140,13 @@ const commands = {
   erase: () => agreeing((options) => backups.erase(options)),
   answer: (answer: 'restore' | 'give-up') =>
     agreeing((options) => backups.answer(backups.state.alerts[0]?.id ?? '', answer, options)),
-  stopRestoreAt: (step: number, id?: string): Promise<unknown> =>
-    Promise.race([stopAt(step), commands.restore(id)]),
-  stopBackupAt: (step: number): Promise<unknown> => Promise.race([stopAt(step), commands.backUp()]),
+  stopRestoreBefore: (pattern: string, skipped = 0, id?: string): Promise<unknown> =>
+    Promise.race([stopBefore(pattern, skipped), commands.restore(id)]),
+  stopBackupBefore: (pattern: string, skipped: number): Promise<unknown> =>
+    Promise.race([stopBefore(pattern, skipped), commands.backUp()]),
+  addBefore: (pattern: string, text: string): void => before(pattern, 0, () => commands.add(text)),
+  shootBefore: (pattern: string, skipped: number, name: string, text: string): void =>
+    before(pattern, skipped, () => commands.shoot(name, text)),
   add: async (...texts: string[]) => void (await notes.add(texts)),
   notes: () => notes.all(),
   sql: (sql: string) => void db.exec(sql),

@@ -181,7 +181,6 @@ it('a database that outlives its folder is not backed up for the next person', a
   const site = await newSite();
   const design = { kind: 'opfs-sahpool' } as const;
   const first = await usedDevice(site, design);
-  await first.signOut();
   await first.page.evaluate(
     `navigator.storage.getDirectory().then((root) => root.removeEntry('app', { recursive: true }))`,
   );

@@ -8,6 +8,8 @@ import { Site } from './site.ts';
 
 vi.setConfig({ testTimeout: 1_800_000, hookTimeout: 300_000 });
 
+const ANY_CHANGE = '^(move|create|removeEntry|getFileHandle .* true)';
+
 let browser: Browser;
 beforeAll(async () => {
   browser = await launchBrowsers();
@@ -35,10 +37,10 @@ describe.each(['opfs', 'opfs-sahpool', 'dexie'] as const)('with %s', (kind) => {
     await tab.shoot('1.jpg', 'saved');
     await tab.backUp();
     const [{ id = '' } = {}] = await tab.devices();
-    for (let step = kind.length % 4, isStopped = true; isStopped; step += stride(4)) {
+    for (let step = kind.length % 11, isStopped = true; isStopped; step += stride(11)) {
       await tab.add(`note ${step}.`);
       await tab.shoot('1.jpg', `photo ${step}.`);
-      isStopped = (await tab.stopRestoreAt(step, id)) === 'stopped';
+      isStopped = (await tab.stopRestoreBefore(ANY_CHANGE, step, id)) === 'stopped';
       tab = await site.reopen(tab, { kind });
       expect([['saved'], ['saved', `note ${step}.`]], `step ${step}`).toContainEqual(await tab.notes());
       expect(await tab.restore(id), `step ${step}`).toMatchObject({ kind: 'done' });
@@ -58,10 +60,10 @@ describe.each(['opfs', 'opfs-sahpool', 'dexie'] as const)('with %s', (kind) => {
     const site = await Site.start(() => browser.newContext());
     let tab = await site.device({ kind });
     const notes: string[] = [];
-    for (let step = kind.length % 3, isStopped = true; isStopped; step += stride(3)) {
+    for (let step = kind.length % 13, isStopped = true; isStopped; step += stride(13)) {
       notes.push(`note ${step}`);
       await tab.add(`note ${step}`);
-      isStopped = (await tab.stopBackupAt(step)) === 'stopped';
+      isStopped = (await tab.stopBackupBefore(ANY_CHANGE, step)) === 'stopped';
       tab = await site.reopen(tab, { kind });
       expect([await tab.backUp(), await tab.devices()], `step ${step}`).toMatchObject([
         { kind: 'done' },

@@ -3,6 +3,7 @@ import type { FileSystem } from '../../history/files/file-system.ts';
 import { parentOf, unlessFailing } from '../../history/files/restore-files.ts';
 import type { BackupsContext } from '../context.ts';
 import { filesToReplace } from '../state/record.ts';
+import { newMark } from './app-data.ts';
 import { removeTree } from './text-files.ts';
 
 /** Returns the path to which a restore moves the replaced main file. */
@@ -37,6 +38,22 @@ export function moveFileAside(
   const path = `${layout.filesAsideFor(id, layout.volumeOf(name))}/${name}`;
   files.makeFolders(parentOf(path));
   return files.rename(layout.pathOf(name), path);
+}
+
+/** Saves a content of the database at this path as replaced data. Repeating it with the same id changes nothing. */
+export async function writeAside(
+  context: BackupsContext,
+  path: string,
+  id: string,
+  content: AsyncIterable<Uint8Array>,
+): Promise<void> {
+  const { files, layout, clock } = context;
+  const target = layout.asidePathOf(layout.databaseWith(path) ?? layout.main, id);
+  files.makeFolders(parentOf(target));
+  // Write the file first, because another call removes an entry that has none.
+  await files.write(target, 0, content);
+  const data = { id, timeMs: clock(), marks: [newMark()], deleted: [] };
+  await context.update(({ aside }) => ({ aside: [...aside.filter((other) => other.id !== id), data] }));
 }
 
 export async function removeAside(context: BackupsContext, id: string): Promise<void> {

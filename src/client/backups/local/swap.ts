@@ -115,6 +115,7 @@ async function swapBack(context: BackupsContext, swap: DatabaseSwap, undo: SwapU
 
 /** Ends the restore. The refused databases stay as replaced data if the app may have written to them. */
 async function endUndo(context: BackupsContext, swap: DatabaseSwap, undo: SwapUndo): Promise<void> {
+  await context.files.refresh?.(context.layout.folder);
   await context.update((record) =>
     afterUndo(record, swap, undo, (name) => sizeOfFile(context, name) === undefined),
   );

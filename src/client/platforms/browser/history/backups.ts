@@ -85,7 +85,12 @@ export function openBackups(options: BrowserBackupsOptions): Backups {
   const hosted = [database].flat().map((given): HostedDatabase => {
     if (typeof given?.host !== 'function')
       fail('configuration', 'make "database" with sqliteDatabase or exportedDatabase');
-    return given.host({ ...setup, path: locate(given.path, folder) });
+    const path = locate(given.path, folder);
+    return given.host({
+      ...setup,
+      path,
+      keepAsReplaced: (id, content) => Backups.keepAsReplaced(backups, path, id, content),
+    });
   });
   for (const one of hosted) files.databases.set(one.path, one);
   const [first, ...others] = hosted;

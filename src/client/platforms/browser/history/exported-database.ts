@@ -108,6 +108,10 @@ class HostedExport extends HostedDatabase {
     );
   }
 
+  protected async stampIfWritable(): Promise<string> {
+    return digestOf(await this.#export());
+  }
+
   protected async *readContent(): AsyncGenerator<Uint8Array> {
     yield* piecesOf(withMarks(await this.#export(), await this.#readMarks()));
   }

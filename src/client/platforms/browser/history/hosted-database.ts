@@ -5,10 +5,14 @@
  * incoming file in a known place, where it stands for the database. It is copied in before the app next opens the
  * database, and again after an interruption.
  */
+import { utf8 } from '#protocol/base';
 import type { DatabaseEnvironment, LocalDatabase } from '../../../backups/local/database.ts';
 import type { DatabaseFile } from '../../../backups/local/layout.ts';
+import { readAscii } from '../../../backups/local/text-files.ts';
 import type { AppDatabase, Query } from '../../../backups/options.ts';
 import type { FileInfo } from '../../../history/files/file-system.ts';
+import { parentOf } from '../../../history/files/restore-files.ts';
+import { requireRoomForCopy } from '../../../history/files/room.ts';
 import { baseNameOf } from '../../../history/format/manifest.ts';
 import { streamOf } from '../../../history/source.ts';
 import { inTurn } from '../../../vault/call-queue.ts';
@@ -24,6 +28,8 @@ export interface HostSetup {
   readonly folder: string;
   /** Finishes a restore that another tab has left, and opens the databases. */
   start(): Promise<unknown>;
+  /** Saves a content of this database as replaced data. @param id the same for the same content */
+  keepAsReplaced(id: string, content: AsyncIterable<Uint8Array>): Promise<void>;
 }
 
 /** A database of the app, from `sqliteDatabase` or `exportedDatabase`. */
@@ -42,7 +48,9 @@ export abstract class HostedDatabase implements AppDatabase {
   readonly #setup: HostSetup;
   /** The file that replaces the database. */
   readonly #incoming: string;
-  /** An empty file. It says that the database's content has been moved away, and no longer counts. */
+  /** The copy of the database while it is being moved away. */
+  readonly #outgoing: string;
+  /** Has the stamp of the content that was moved away. Once `#outgoing` is gone, the database's content no longer counts. */
   readonly #moved: string;
   readonly #use: SharedUse;
   #incomingStamp = '';
@@ -54,6 +62,7 @@ export abstract class HostedDatabase implements AppDatabase {
     this.files = setup.files;
     this.stem = `${setup.folder}/${baseNameOf(setup.path)}`;
     this.#incoming = `${this.stem}.incoming`;
+    this.#outgoing = `${this.stem}.outgoing`;
     this.#moved = `${this.stem}.moved`;
     this.#use = new SharedUse(setup.path, () => void this.#reopenAfterOtherTab());
   }
@@ -68,6 +77,8 @@ export abstract class HostedDatabase implements AppDatabase {
   protected abstract describeContent(): FileInfo | undefined;
   /** Returns the stamp that the database will have with this content. */
   protected abstract stampOf(content: Blob): Promise<string>;
+  /** Returns the content's stamp, if the app can write while the database counts as closed. */
+  protected abstract stampIfWritable(): Promise<string | undefined>;
   protected abstract readContent(): AsyncIterable<Uint8Array>;
   /** @param content empty if the database is deleted */
   protected abstract overwrite(content: Blob): Promise<void>;
@@ -81,10 +92,14 @@ export abstract class HostedDatabase implements AppDatabase {
     return this.files.find(this.#incoming) !== undefined;
   }
 
+  get #isMoved(): boolean {
+    return this.files.find(this.#moved) !== undefined && this.files.find(this.#outgoing) === undefined;
+  }
+
   describe(): FileInfo | undefined {
     const incoming = this.files.find(this.#incoming);
     if (incoming !== undefined) return { ...incoming, stamp: this.#incomingStamp };
-    return this.files.find(this.#moved) ? undefined : this.describeContent();
+    return this.#isMoved ? undefined : this.describeContent();
   }
 
   read(): AsyncIterable<Uint8Array> {
@@ -92,23 +107,27 @@ export abstract class HostedDatabase implements AppDatabase {
   }
 
   async refresh(): Promise<void> {
-    await Promise.all([this.files.refresh(this.#incoming), this.files.refresh(this.#moved)]);
+    await Promise.all([this.#incoming, this.#outgoing, this.#moved].map((path) => this.files.refresh(path)));
     if (this.hasIncoming) this.#incomingStamp = await this.stampOf(await fileAt(this.#incoming));
   }
 
-  /** Moves the closed database to a file. After a kill, both may exist, and the restore then begins again. */
+  /** Moves the closed database to a file. That takes effect with one rename. */
   async moveTo(path: string): Promise<void> {
-    const unfinished = `${this.stem}.outgoing`;
-    if (!this.hasIncoming) {
-      await this.files.removeLarge(unfinished);
-      await this.files.write(unfinished, 0, this.readContent());
-      await this.files.rename(unfinished, path);
+    await this.#dropOutgoing();
+    if (this.hasIncoming) {
+      if (!this.#isMoved) await this.#noteMoved('');
+      return this.files.rename(this.#incoming, path);
     }
-    await this.files.write(this.#moved, 0, streamOf([]));
-    if (this.hasIncoming) await this.files.rename(this.#incoming, path);
+    await this.files.write(this.#outgoing, 0, this.readContent());
+    await this.#noteMoved(await this.stampOf(await fileAt(this.#outgoing)));
+    await this.files.rename(this.#outgoing, path);
   }
 
+  /** @throws `NoRoom` if the file could not be copied in */
   async replaceWith(path: string): Promise<void> {
+    const growth = this.files.stat(path).bytes - (this.describeContent()?.bytes ?? 0);
+    if (growth > 0) requireRoomForCopy(this.files, parentOf(path), growth);
+    await this.#dropOutgoing();
     await this.files.rename(path, this.#incoming);
     await this.refresh();
   }
@@ -145,10 +164,29 @@ export abstract class HostedDatabase implements AppDatabase {
     }
   }
 
+  async #noteMoved(stamp: string): Promise<void> {
+    await this.files.write(this.#moved, 0, streamOf([utf8(stamp)]));
+  }
+
+  /** Removes what an interrupted `moveTo` has left. */
+  async #dropOutgoing(): Promise<void> {
+    if (this.files.find(this.#outgoing) === undefined) return;
+    await this.files.removeLarge(this.#moved);
+    await this.files.removeLarge(this.#outgoing);
+  }
+
+  /** Saves what the app has written since the database was moved away, as after a tab was closed during a restore. */
+  async #keepLateWrites(): Promise<void> {
+    const stamp = await this.stampIfWritable();
+    if (stamp !== undefined && stamp !== (await readAscii(this.files, this.#moved)))
+      await this.#setup.keepAsReplaced(stamp, this.readContent());
+  }
+
   async #takeIncoming(): Promise<void> {
     await this.refresh();
-    await this.files.removeLarge(`${this.stem}.outgoing`);
-    if (!this.hasIncoming && !this.files.find(this.#moved)) return;
+    await this.#dropOutgoing();
+    if (!this.hasIncoming && !this.#isMoved) return;
+    await this.#keepLateWrites();
     await this.overwrite(this.hasIncoming ? await fileAt(this.#incoming) : new Blob());
     await this.files.removeLarge(this.#moved);
     await this.files.removeLarge(this.#incoming);
@@ -160,19 +198,21 @@ export abstract class HostedDatabase implements AppDatabase {
     this.#use.end();
   }
 
-  /** If this fails, the app has seen its own error, and its next call of `Backups` tries again. */
   async #reopenAfterOtherTab(): Promise<void> {
     if (this.#opening !== undefined) return;
     this.#close();
-    try {
-      await this.#use.begin();
-      await this.refresh();
-      // The other tab may have been closed between its two renames.
-      if (this.describe() !== undefined) return await this.open();
-      this.#use.end();
-      await this.#setup.start();
-    } catch {
-      this.#close();
-    }
+    if (await this.#reopenIfPresent().catch(() => false)) return;
+    // The other tab is undoing its restore, or was closed between two renames. If this fails too, the next call of
+    // `Backups` reports why.
+    this.#close();
+    await this.#setup.start().catch(() => undefined);
+  }
+
+  async #reopenIfPresent(): Promise<boolean> {
+    await this.#use.begin();
+    await this.refresh();
+    if (this.describe() === undefined) return false;
+    await this.open();
+    return true;
   }
 }

@@ -6,6 +6,7 @@ const ASK_INTERVAL_MS = 200;
 export class SharedUse {
   readonly #name: string;
   readonly #onAsked: () => void;
+  #begun: Promise<void> | undefined;
   #end: (() => void) | undefined;
 
   /** @param onAsked closes the database, and calls `end` */
@@ -16,8 +17,7 @@ export class SharedUse {
 
   /** Waits while another tab replaces the database, and then counts as one of its users. */
   begin(): Promise<void> {
-    if (this.#end !== undefined) return Promise.resolve();
-    return new Promise((begun, failed) => {
+    this.#begun ??= new Promise((begun, failed) => {
       const use = (): Promise<void> =>
         new Promise((ended) => {
           const channel = new BroadcastChannel(this.#name);
@@ -30,11 +30,14 @@ export class SharedUse {
         });
       navigator.locks.request(this.#name, { mode: 'shared' }, use).catch(failed);
     });
+    return this.#begun;
   }
 
   end(): void {
-    this.#end?.();
+    if (this.#end === undefined) return;
+    this.#end();
     this.#end = undefined;
+    this.#begun = undefined;
   }
 
   /** Runs the work once no tab uses the database. */

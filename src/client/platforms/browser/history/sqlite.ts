@@ -5,7 +5,6 @@ import { type CopiedData, Database, type DatabaseEnvironment } from '../../../ba
 import type { DatabaseFile } from '../../../backups/local/layout.ts';
 import { type Query, SECURE_DELETE } from '../../../backups/options.ts';
 import type { FileInfo } from '../../../history/files/file-system.ts';
-import { unlessFailing } from '../../../history/files/restore-files.ts';
 import { requireRoomForCopy } from '../../../history/files/room.ts';
 import { free } from '../../../history/memory.ts';
 import { type BrowserDatabase, HostedDatabase, type HostSetup } from './hosted-database.ts';
@@ -57,6 +56,21 @@ const FIRST_READ = 'SELECT count(*) FROM sqlite_master';
 
 const stampOf = (bytes: number, header: Uint8Array): string =>
   `${bytes} ${toHex(header.subarray(HEADER.countersAt, HEADER.countersEnd))}`;
+
+/** SQLITE_CORRUPT and SQLITE_NOTADB. */
+const UNREADABLE = [11, 26];
+
+/** Brings the file up to date with a log that was left beside it. A damaged file is taken as it is. */
+function applyLogs(connection: SqliteWasmConnection): void {
+  try {
+    for (const sql of ['PRAGMA locking_mode = EXCLUSIVE', FIRST_READ, 'PRAGMA wal_checkpoint(TRUNCATE)'])
+      connection.selectArrays(sql);
+  } catch (error) {
+    const { resultCode = 0 } = error as { resultCode?: number };
+    if (!UNREADABLE.includes(resultCode & 0xff))
+      fail('store-unavailable', `SQLite cannot apply the log of the database: ${String(error)}`, {}, error);
+  }
+}
 
 function* piecesIn(file: SqliteFile): Generator<Uint8Array> {
   const bytes = file.size();
@@ -138,10 +152,14 @@ class HostedSqlite<Connection extends SqliteWasmConnection> extends HostedDataba
     return stampOf(content.size, new Uint8Array(await content.slice(0, HEADER.countersEnd).arrayBuffer()));
   }
 
+  protected async stampIfWritable(): Promise<undefined> {
+    // The app has no connection.
+  }
+
   protected async *readContent(): AsyncGenerator<Uint8Array> {
     const connection = this.#newConnection();
     try {
-      unlessFailing(() => connection.selectArrays(FIRST_READ));
+      applyLogs(connection);
       yield* piecesIn(this.#fileOf(connection));
     } finally {
       connection.close();
