@@ -28,13 +28,15 @@ const A_DAY = `INSERT INTO messages (guid, chat, sent, body)
   SELECT hex(randomblob(18)), id % 20, unixepoch(), body FROM messages LIMIT 200`;
 
 type Result = Promise<{ readonly kind: string; readonly message: string }>;
+/** In seconds. */
 type Times = Record<'first' | 'day' | 'restore', number>;
 
-function timeOf(call: () => Result): Promise<number> {
-  return timed(async () => {
+async function timeOf(call: () => Result): Promise<number> {
+  const ms = await timed(async () => {
     const { kind, message } = await call();
     if (kind !== 'done') throw new Error(message);
   });
+  return round(ms / 1000);
 }
 
 function deviceInNode(home: string, origin: string) {
