@@ -134,11 +134,7 @@ function creation(owner: Owner, args: readonly string[]): string {
   return `val states = StateSource ${decoder(stateOfClass(owner))}\n${call}`;
 }
 
-function methodOf(
-  owner: Owner,
-  name: string,
-  { doc, params, result, creates, overloads }: Method<Target>,
-): string {
+function methodOf(owner: Owner, name: string, { doc, params, result, creates }: Method<Target>): string {
   const entries = Object.entries(publicParams(params));
   const parameters = entries.map(([param, { type }]) => parameter(param, type));
   const tags = entries.flatMap(([param, field]) => (field.doc ? `@param ${param} ${field.doc}` : []));
@@ -150,11 +146,7 @@ function methodOf(
     args.push('httpClient = httpClient');
   }
   const returned = creates ? pascalCase(creates) : result.kind !== 'void' && typeName(result);
-  const head = withList(
-    `public suspend fun ${overloads ?? name}`,
-    parameters,
-    returned ? `: ${returned}` : '',
-  );
+  const head = withList(`public suspend fun ${name}`, parameters, returned ? `: ${returned}` : '');
   const body = creates
     ? creation(creates, args)
     : withList(`${returned ? 'return ' : ''}remote.call`, args, ` ${decoder(result)}`);

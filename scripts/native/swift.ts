@@ -190,7 +190,7 @@ function methodOf(owner: keyof typeof API, name: string, method: Method<never>):
   const call = `${assignments.length > 0 ? 'var' : 'let'} call = Call(method: "${owner}.${name}"${target})`;
   return [
     ...commentWithParameters(doc, ordered),
-    ...commaList(`public func ${method.overloads ?? name}(`, parameters(ordered), tail),
+    ...commaList(`public func ${name}(`, parameters(ordered), tail),
     ...indent([...source, call, ...assignments, lastStatement(owner, method)]),
     '}',
   ];

@@ -68,7 +68,7 @@ public func openBackupAccount(
 ///   - verifyPerson: Asks for the screen lock or a fresh sign-in. Without it, the actions that need it throw
 ///     `configuration`.
 ///   - headers: Gives the headers of this person's login, for that server.
-public func openBackupAccount(
+public func openBackupAccountWithoutFleet(
   url: String,
   folder: URL,
   userId: String,

@@ -134,14 +134,12 @@ export interface Method<Target> {
   readonly result: Type;
   /** Set if the call creates an object of this class under a new handle. */
   readonly creates?: 'backupAccount' | 'backups';
-  /** Set if Kotlin and Swift offer the call as an overload of the method with this name. */
-  readonly overloads?: string;
   run(target: Target, args: object): unknown;
 }
 
 export type MethodNames<T> = { [N in keyof T]-?: T[N] extends CallableFunction ? N : never }[keyof T];
 
-interface MethodOf<Target, P, R> extends Pick<Method<Target>, 'doc' | 'creates' | 'overloads'> {
+interface MethodOf<Target, P, R> extends Pick<Method<Target>, 'doc' | 'creates'> {
   readonly params?: P;
   readonly result: Typed<R>;
   run(target: Target, args: ObjectOf<P> & { readonly signal: AbortSignal }): NoInfer<R | Promise<R>>;

@@ -105,11 +105,11 @@ const openBackupAccount = method({
     }),
 });
 
-// This is a call of its own, because Swift would bind a trailing closure to `verifyPerson` if `login` were optional.
+// This has a name of its own, because with an optional `login` Swift would bind a trailing closure to `verifyPerson`, and
+// Kotlin could not tell two overloads apart.
 const openBackupAccountWithoutFleet = method({
   doc: 'Opens the account of the person who is signed in, in an app without a fleet. It makes no request. Close it when they sign out.',
   creates: 'backupAccount',
-  overloads: 'openBackupAccount',
   params: {
     url: [string, "Where your app's server runs `historyHandler`."],
     ...deviceParams,

@@ -76,7 +76,7 @@ public object Holdfast {
      * @param headers Gives the headers of this person's login, for that server.
      * @param httpClient Gives the trust, pins, proxy and DNS. Its interceptors are not used.
      */
-    public suspend fun openBackupAccount(
+    public suspend fun openBackupAccountWithoutFleet(
         url: String,
         folder: File,
         userId: String,
