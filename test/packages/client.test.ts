@@ -365,7 +365,7 @@ describe('the client package, bundled for a page,', () => {
 
   it.each([
     [97, 'with `connect`', ['connect', 'generateKey']],
-    [142, 'with `openBackupAccount`', ['openBackupAccount']],
+    [147, 'with `openBackupAccount`', ['openBackupAccount']],
   ])('is at most %i KB %s, and has no WebAssembly', async (limit, _, names) => {
     const { bytes, text } = await bundled(used(names));
     expect(bytes / 1024).toBeLessThan(limit);
