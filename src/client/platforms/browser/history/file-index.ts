@@ -15,7 +15,7 @@ const FILES_AT_ONCE = 32;
 type Found = Map<string, FileInfo>;
 
 /** The stamp has the path, because there are no inodes to tell two files apart. */
-export const infoOf = (path: string, { size, lastModified }: File): FileInfo => ({
+const infoOf = (path: string, { size, lastModified }: File): FileInfo => ({
   kind: 'file',
   bytes: size,
   changedMs: lastModified,
