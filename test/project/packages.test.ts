@@ -20,12 +20,13 @@ test('every package is pinned to one version, and to its digest', () => {
     string,
     Record<string, string>
   >;
+  // SQLite's package numbers the builds of each version.
   for (const [name, version] of Object.entries({
     ...dependencies,
     ...devDependencies,
     ...optionalDependencies,
   }))
-    expect(version, name).toMatch(/^\d+\.\d+\.\d+$/);
+    expect(version, name).toMatch(/^\d+\.\d+\.\d+(-build\d+)?$/);
   for (const [path, { integrity, inBundle }] of all)
     if (!inBundle) expect(integrity, path).toMatch(/^sha512-/);
 });

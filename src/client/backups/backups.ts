@@ -236,7 +236,7 @@ export class Backups {
   async open(id: string, options: CallOptions = {}): Promise<Snapshot> {
     const context = this.#readingContext(options);
     await this.#runner.load();
-    return openSnapshot(context, id);
+    return openSnapshot(context, id).catch(explainFileError);
   }
 
   /**

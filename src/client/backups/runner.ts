@@ -57,7 +57,7 @@ export class BackupsRunner implements OpenFolder {
   }
 
   async hasData(): Promise<boolean> {
-    return hasData(new BackupsContext(this.#setup, {}));
+    return hasData(new BackupsContext(this.#setup, {})).catch(explainFileError);
   }
 
   /** Reads the record, and waits for no call. */

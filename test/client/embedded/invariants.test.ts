@@ -51,6 +51,12 @@ async function argumentsFor(call: string, person: Person, authenticator: Json): 
     ],
     onProgress() {},
   };
+  if (call.endsWith('PrintedKey')) {
+    await person.account.call('close');
+    person.hasServer = true;
+    await person.open();
+    args.printedKey = await person.call('newPrintedKey');
+  }
   if (call.endsWith('unlockWithPasskey')) args.relyingParty = undefined;
   if (call.endsWith('unlockWithRecoveryCode'))
     await person.call('addRecoveryCode', { recoveryCode: code, accept: args.accept });

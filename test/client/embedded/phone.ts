@@ -70,6 +70,8 @@ export class Person {
   readonly #keyStore = new Map<string, string>();
   user: string;
   passcode = '83120465';
+  /** Whether the account gets the app's server too, as in an app that began without a fleet. */
+  hasServer = false;
   account!: Remote;
   backups!: Remote;
 
@@ -84,6 +86,7 @@ export class Person {
   get accountArguments(): object {
     const { profile, login } = this.phone.fleet.optionsFor(this.user);
     return {
+      ...(this.hasServer && { url: SERVER, headers: () => ({ user: this.user }) }),
       profile: JSON.stringify(profile),
       folder: this.phone.home,
       userId: this.user,
