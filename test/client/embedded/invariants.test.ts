@@ -118,7 +118,12 @@ it.each(SEEDS)(
       expect(fits(result, answer), `${name}: ${JSON.stringify(answer)}`).toBe(true);
       expect(await meanwhile).toMatchObject({ screen: 'on', canBackUp: true });
 
-      if (name.endsWith('reportLostDevice')) person.passcode = all.newPasscode;
+      if (name.endsWith('reportLostDevice')) {
+        person.passcode = all.newPasscode;
+        // Until a backup has told the storage of the new key, `Backups` does so in the background, during any call.
+        person.write('after the rotation');
+        expect(await person.backUp()).toMatchObject({ kind: 'done' });
+      }
       if (ENDING_CALLS.includes(name)) people[0] = await phone.signUp();
       expect(await people[0].call('refresh'), name).toMatchObject({ screen: 'on', canBackUp: true });
     }
