@@ -336,3 +336,21 @@ describe('another account’s folder', () => {
     expect(await backUpWith({ ...record.last, id: 'f'.repeat(67) })).toMatchObject({ kind: 'skipped' });
   });
 });
+
+it('a restore replaces a file although the data of an earlier restore is still to be uploaded', async () => {
+  const world = new World();
+  const phone = await world.device('phone');
+  const { digests } = phone;
+  const [name] = phone.photos as [string];
+  const id = await phone.newestId();
+  phone.write(name, 'edited');
+  const stop = new AbortController();
+  phone.backups.subscribe(({ restoring }) => restoring === 'files' && stop.abort());
+  const first = phone.backups.restore({ id, accept: ['device-data'], signal: stop.signal });
+  await expect(first).rejects.toMatchObject({ code: 'aborted' });
+  await phone.restore(id);
+  expect([phone.digests, await world.versionsOf(name)]).toEqual([
+    digests,
+    expect.arrayContaining(['edited']),
+  ]);
+});

@@ -13,7 +13,7 @@ import { unsealKey } from '../local/database-key.ts';
 import { databaseOf } from '../local/layout.ts';
 import type { RemoteHistory } from '../remote/remote-history.ts';
 import { hasCode } from '../state/problems.ts';
-import { filesToReplace, matcherOf, type ReplacedData } from '../state/record.ts';
+import { type AwaitedFile, filesToReplace, matcherOf, type ReplacedData } from '../state/record.ts';
 import { prune, writePins } from './maintenance.ts';
 import { itemsOfFolder, noteVanished, policyOf } from './snapshot.ts';
 
@@ -48,14 +48,21 @@ function restoredFilesTest(context: BackupsContext): (file: VanishedFile) => boo
   return ({ name, bytes }) => (awaited.get(name) ?? sizeOfFile(context, name)) === bytes;
 }
 
-/** @param unsaved the files that could not be uploaded, and so must not be overwritten */
-function noteUploaded(context: BackupsContext, id: string, unsaved: ReadonlySet<string>): Promise<void> {
+/** @param unsaved the files that could not be uploaded, and so must not be overwritten by the restore of `aside` */
+function noteUploaded(
+  context: BackupsContext,
+  aside: ReplacedData,
+  id: string,
+  unsaved: ReadonlySet<string>,
+): Promise<void> {
+  const protect = (file: AwaitedFile): AwaitedFile =>
+    unsaved.has(file.name) ? { ...file, overwrites: undefined } : file;
   return context.update(({ unpinned, awaited }) => ({
     unpinned: union(unpinned, [id]),
-    awaited: awaited.map((group) => ({
-      ...group,
-      files: group.files.map((file) => (unsaved.has(file.name) ? { ...file, overwrites: undefined } : file)),
-    })),
+    // A later restore saves its own files.
+    awaited: awaited.map((group) =>
+      group.asideId === aside.id ? { ...group, files: group.files.map(protect) } : group,
+    ),
   }));
 }
 
@@ -104,7 +111,7 @@ async function upload(context: BackupsContext, remote: RemoteHistory, aside: Rep
     endsBackup ? vanished.map((file) => ({ ...file, mayBeBack: isRestored(file) })) : [],
   );
   const unsaved = new Set(skipped.map(({ name }) => name));
-  await noteUploaded(context, id, unsaved);
+  await noteUploaded(context, aside, id, unsaved);
   const unreadable = moved.find(({ name }) => unsaved.has(name));
   if (unreadable) fail('device-storage', `the replaced ${unreadable.name} cannot be read`);
   await writePins(context, remote);
