@@ -19,8 +19,16 @@ const CALLS = (['backupAccount', 'backups'] as const).flatMap((owner) =>
   ),
 );
 
-/** The calls after which a person has no key, and so starts again. */
-const ENDING_CALLS = ['backupAccount.turnOff', 'backupAccount.signOut', 'backups.deleteAll'];
+/**
+ * The calls after which a person has no key to back up with, and so starts again. In a fleet, a lost device that is
+ * reported with a printed key stops backups until a passcode is given.
+ */
+const ENDING_CALLS = [
+  'backupAccount.turnOff',
+  'backupAccount.signOut',
+  'backups.deleteAll',
+  'backupAccount.reportLostDeviceWithPrintedKey',
+];
 
 /**
  * Returns arguments for any embedded call, by parameter name, and first sets up what the given call needs.

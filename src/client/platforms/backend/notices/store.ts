@@ -21,7 +21,9 @@ export interface NoticeDatabase {
   readonly exec: (sql: string) => unknown;
   /** Prepares one statement. */
   readonly prepare: (sql: string) => {
+    /** Runs a statement that has no rows. */
     readonly run: (...values: (string | number)[]) => unknown;
+    /** Runs the statement, and returns its rows. */
     readonly all: (...values: (string | number)[]) => readonly unknown[];
   };
 }
