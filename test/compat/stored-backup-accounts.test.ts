@@ -66,9 +66,8 @@ describe.each(releasesThatStored('backup-accounts'))('the devices of $version', 
     }
 
     // Release 0.8 told no other device of a single vanished file.
-    test.runIf(version !== '0.8')(
-      'gives a new device the vanished photo, after its snapshot is pruned',
-      async () => {
+    if (version !== '0.8')
+      test('gives a new device the vanished photo, after its snapshot is pruned', async () => {
         cpSync(stored.path('cloud'), stored.path('copy'), { recursive: true });
         const account = await openInNode(deviceOf('node', 'spare'));
         const [key, ...earlierKeys] = keysOf('node');
@@ -84,8 +83,7 @@ describe.each(releasesThatStored('backup-accounts'))('the devices of $version', 
         const alert = backups.state.alerts.find(({ kind }) => kind === 'vanished-files');
         expect(await backups.answer(`${alert?.id}`, 'restore')).toMatchObject({ kind: 'done' });
         expect(stored.read('spare-messenger/dog.jpg')).toBe('dog.jpg');
-      },
-    );
+      });
 
     test('knows its last backup and its vanished photo, restores that photo, and backs up again', async () => {
       const { alerts, lastBackupAtMs } = stored.readJson('backups.json');
