@@ -10,6 +10,8 @@ cd "$(dirname "$0")"
 . ./install.env
 . ./install-common.sh
 record=etc
+# The containers' users must read etc, which may have the secret URL of a webhook, and no other user of this host.
+chmod 0700 .
 is_ready() { docker compose exec -T server node --input-type=module - /etc/holdfast/node.json <ready.mjs; }
 has_acme() { grep -q '^  certificate:' compose.yaml; }
 stores_pin() { grep -q '^  pin:' compose.yaml; }

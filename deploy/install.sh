@@ -106,8 +106,13 @@ for file in etc/* $(find units -type f); do
     etc/node.json) if [ "$(core_settings "$file")" = "$(core_settings "$to")" ]; then touch $etc/restart-server; else touch $etc/restart; fi ;;
     *) touch $etc/restart ;;
   esac
-  install -D -m 0644 "$file" "$to"
+  # node.json gets its mode below.
+  case $file in etc/node.json) mode=0600 ;; *) mode=0644 ;; esac
+  install -D -m $mode "$file" "$to"
 done
+# The URL of a webhook is a secret, which only the two services may read.
+chgrp holdfast-socket $etc/node.json
+if grep -q '"eventsUrl"' $etc/node.json; then chmod 0640 $etc/node.json; else chmod 0644 $etc/node.json; fi
 if [ ! -f etc/acme.env ] && [ -f $etc/acme.env ]; then
   # The timer would replace the folder's certificate. acme.env goes last, so that a run that is cut short does this again.
   [ ! -f $units/holdfast-certificate.timer ] || systemctl disable --now holdfast-certificate.timer

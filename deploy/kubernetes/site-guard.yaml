@@ -45,7 +45,7 @@ spec:
     objectSelector:
       matchExpressions: [{ key: holdfast/node, operator: Exists }]
     resourceRules:
-      - { apiGroups: [""], apiVersions: [v1], resources: [configmaps], operations: [UPDATE] }
+      - { apiGroups: [""], apiVersions: [v1], resources: [configmaps, secrets], operations: [UPDATE] }
       - { apiGroups: [apps], apiVersions: [v1], resources: [statefulsets], operations: [UPDATE] }
   variables:
     - name: isOtherNode

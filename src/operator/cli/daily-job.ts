@@ -49,13 +49,15 @@ async function checkAndReport(settings: Settings, alerts: Alerts, known: readonl
   const hasFailed = problems.length > 0;
   const summary = `The fleet ${shortFleetId(settings.fleet)} ${hasFailed ? 'needs attention' : 'is in order'}.`;
   try {
+    const ca = alerts.caFile && readAuthorities(settings.at(alerts.caFile), 'alerts.caFile');
+    const service = { url: alerts.url, ca };
     // The alerting service notifies only when the status changes, and a due maintenance task may have kept it at
     // failure. So report a success first, which makes the fault raise a new alert.
     if (duties.length > 0 && problems.length > duties.length)
-      await ping(alerts.url, false, 'A failure follows. This ping makes sure that you are alerted.').catch(
+      await ping(service, false, 'A failure follows. This ping makes sure that you are alerted.').catch(
         () => undefined,
       );
-    await ping(alerts.url, hasFailed, [summary, ...problems].join('\n'));
+    await ping(service, hasFailed, [summary, ...problems].join('\n'));
     print(`Reported to ${new URL(alerts.url).host}: ${summary}`);
   } catch (error) {
     say(`warning: the report did not reach the address in "alerts": ${describe(error)}`);

@@ -108,7 +108,8 @@ async function writeMissing(
   if (options.authority && !existsSync(beside(CA_FILE)))
     await writeAuthority(beside(CA_FILE), beside(CA_KEY_FILE));
   writeFileSync(beside(SCHEMA_FILE), jsonText(jsonSchema()));
-  writeAtomically(file, template({ ...options, key, sites: Number(sites), release }), { isPublic: true });
+  // Only its owner may read the file, because `webhook` and `alerts` are secrets.
+  writeAtomically(file, template({ ...options, key, sites: Number(sites), release }));
   if (sites === '3') say(`Warning: ${THREE_HOSTS}.`);
 }
 

@@ -11,26 +11,36 @@ const PAUSES_MS = [1_000, 4_000];
 /** The answers, with status 200, by which Healthchecks says that it has ignored a ping. */
 const IGNORED = /^OK \((not found|rate limited)\)/;
 
+export interface PingService {
+  readonly url: string;
+  /** The CA certificates in PEM. By default the system's authorities. */
+  readonly ca: string | undefined;
+}
+
 /**
  * Sends a ping, and tries again if it is not accepted.
  * @param text what the service shows with the ping
  * @throws `unreachable`, naming only the host, because whoever knows the URL can report success
  */
-export async function ping(address: string, hasFailed: boolean, text: string): Promise<void> {
+export async function ping(
+  { url: address, ca }: PingService,
+  hasFailed: boolean,
+  text: string,
+): Promise<void> {
   const url = new URL(address);
   if (isExample(url.hostname)) fail('configuration', `${url.host} is a reserved example domain`);
   if (hasFailed) url.pathname = `${url.pathname.replace(/\/$/, '')}/fail`;
-  let why = await whyRefused(url, text);
+  let why = await whyRefused(url, ca, text);
   for (const pauseMs of PAUSES_MS) {
     if (why === undefined) break;
     await pause(pauseMs);
-    why = await whyRefused(url, text);
+    why = await whyRefused(url, ca, text);
   }
   if (why !== undefined) fail('unreachable', `${url.host} ${why}`);
 }
 
-async function whyRefused(url: URL, body: string): Promise<string | undefined> {
-  await using client = new HttpClient({ timeoutMs: ANSWER_MS, proxy: true });
+async function whyRefused(url: URL, ca: string | undefined, body: string): Promise<string | undefined> {
+  await using client = new HttpClient({ tls: { ca }, timeoutMs: ANSWER_MS, proxy: true });
   try {
     const headers = { 'content-type': 'text/plain; charset=utf-8' };
     const answer = await client.read(url.href, { method: 'POST', headers, body });

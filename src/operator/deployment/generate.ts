@@ -293,10 +293,14 @@ function clearHost(own: Member, site: Site): void {
     renameSync(certificate, `${certificate}.old`);
 }
 
+/** Matches the files that may have the secret URL of `webhook` or `alerts`. */
+const SECRET_FILES = /\/etc\/(node|snapshots)\.json$/;
+
 function write(file: string, content: Files[string]): void {
   mkdirSync(dirname(file), { recursive: true });
   rmSync(file, { force: true });
-  if (typeof content === 'string') return writeFileSync(file, content);
+  if (typeof content === 'string')
+    return writeFileSync(file, content, { mode: SECRET_FILES.test(file) ? 0o600 : 0o666 });
   try {
     // Hard-link the release, because it is large and every host gets it.
     if (file.endsWith('.tar')) return linkSync(content.copyOf, file);

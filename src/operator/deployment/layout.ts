@@ -44,6 +44,8 @@ export const SIGNING_SOCKET = 'desk/custodians';
 export const RELEASE_KEYS = 'release-keys';
 /** The CA certificate of the OpenID provider. It is stored beside node.json and the profile. */
 export const LOGIN_CA = 'login-ca.pem';
+/** The CA certificate of the webhook. It is stored beside node.json. */
+export const WEBHOOK_CA = 'webhook-ca.pem';
 
 export const CUSTODIANS_SOCKET = '/run/holdfast/custodians';
 

@@ -18,8 +18,12 @@ export function readModuleUnit(): { environment: Record<string, string>; groups:
   return { environment: Object.fromEntries(variables), groups };
 }
 
-/** Builds the option of setpriv that gives a user its own groups and `groups`. */
+/** The group of both services. Only it may read a node.json that has the URL of a webhook. */
+const SERVICES_GROUP = 'holdfast-socket';
+
+/** Builds the option of setpriv that gives a service's user its own groups, that of both services, and `groups`. */
 export function groupsOption(user: string, groups: readonly string[]): string {
   const own = spawnSync('id', ['-G', user], { encoding: 'utf8' }).stdout.trim().split(' ');
-  return `--groups=${[...own, ...groups].join(',')}`;
+  const shared = spawnSync('getent', ['group', SERVICES_GROUP]).status === 0 ? [SERVICES_GROUP] : [];
+  return `--groups=${[...own, ...shared, ...groups].join(',')}`;
 }

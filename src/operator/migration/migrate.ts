@@ -14,7 +14,7 @@ import { fail, HoldfastError, jsonText, propertiesOf } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { configSchema as witnessSchema } from '#transparency/witness';
 import { OLD_OPERATOR_KEYS, operatorConfigSchema } from '../config.ts';
-import { documentOf } from '../deployment/file/edit.ts';
+import { DeploymentDocument } from '../deployment/file/document.ts';
 import { OLD_DEPLOYMENT_KEYS } from '../deployment/file/old-keys.ts';
 import { renameKeys } from './deployment-file.ts';
 import { type Migration, migrateNode, migrateOperator, migrateWitness } from './json-files.ts';
@@ -61,7 +61,7 @@ export function planMigration(file: string, proxies?: readonly string[]): Migrat
 
 /** Plans the migration of a deployment file. It is not validated, because it may still be incomplete. */
 function planDeployment(file: string, text: string): MigrationPlan {
-  const document = documentOf(file, text);
+  const document = new DeploymentDocument(file, text).yaml;
   if (!document.has('sites'))
     fail('configuration', `${file} is no deployment file, node.json, witness.json or operator.json`);
   const found = findOldKeys(document.toJS(), OLD_DEPLOYMENT_KEYS);

@@ -43,8 +43,9 @@ export class PaperDeployment {
   /**
    * Creates the deployment, in which only node-1 has a spare.
    * @param runtime a script that replaces the release's Node.js
+   * @param rewrite changes the text of the deployment file for the ceremony
    */
-  static async create(runtime?: string): Promise<PaperDeployment> {
+  static async create(runtime?: string, rewrite = (text: string) => text): Promise<PaperDeployment> {
     const made = new PaperDeployment();
     mkdirSync(made.folder);
     for (const site of made.#first.sites.slice(1)) site.spare = undefined;
@@ -59,7 +60,8 @@ export class PaperDeployment {
       packRelease(release, collect(release, { ...FACTS, version: '1.0.0' })),
       createWriteStream(made.at('release.tar')),
     );
-    const context = await load({ file: made.edit() });
+    const text = rewrite(readFileSync(made.edit(), 'utf8'));
+    const context = await load({ file: save(made.folder, text) });
     const parameters = firstParameters(context.deployment, context.release, Date.now());
     made.firstScreen = await printedBy(() =>
       hold(context, 'deployment', parameters, { prompter: made.prompter }),

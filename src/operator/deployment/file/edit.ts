@@ -1,16 +1,10 @@
 /** Reads and changes single keys of a deployment file, which may be incomplete. The file's comments are preserved. */
 
-import { type Document, parseDocument } from 'yaml';
+import { statSync } from 'node:fs';
 import { readText, writeAtomically } from '#platform/system';
-import { fail } from '#protocol/base';
+import { fail, propertiesOf } from '#protocol/base';
 import { FILL_IN } from '../../ceremony/plans/parameters.ts';
-
-/** @throws `configuration` if the file is not YAML */
-export function documentOf(file: string, text = readText(file)): Document {
-  const document = parseDocument(text);
-  const [broken] = document.errors;
-  return broken === undefined ? document : fail('configuration', `${file}: ${broken.message}`);
-}
+import { DeploymentDocument } from './document.ts';
 
 /**
  * Reads one string from a deployment file.
@@ -18,14 +12,16 @@ export function documentOf(file: string, text = readText(file)): Document {
  * @throws `configuration` if it is not filled in
  */
 export function readKey(file: string, key: string): string {
-  const value = documentOf(file).getIn(key.split('.'));
+  const content = new DeploymentDocument(file, readText(file)).content();
+  const value = key.split('.').reduce((parent, name) => propertiesOf(parent)[name], content);
   return typeof value === 'string' && !value.startsWith(FILL_IN)
     ? value
     : fail('configuration', `${file}: ${key}: not filled in yet`);
 }
 
 export function writeKeys(file: string, values: Readonly<Record<string, string | readonly string[]>>): void {
-  const document = documentOf(file);
+  const document = new DeploymentDocument(file, readText(file)).yaml;
   for (const [key, value] of Object.entries(values)) document.setIn(key.split('.'), value);
-  writeAtomically(file, document.toString({ lineWidth: 0 }), { isPublic: true });
+  // Keep the file's mode, because `webhook` and `alerts` are secrets.
+  writeAtomically(file, document.toString({ lineWidth: 0 }), { access: statSync(file) });
 }

@@ -1,5 +1,6 @@
 /** Lists the files and folders that a deployment file refers to, except its release. */
 import type { Deployment } from '../deployment.ts';
+import { serviceIn } from './values.ts';
 
 interface NamedFile {
   readonly key: string;
@@ -9,13 +10,15 @@ interface NamedFile {
 }
 
 export function namedFiles({ at, parsed }: Deployment): NamedFile[] {
-  const { tls, login, logged, appliance, modules, sites } = parsed;
+  const { tls, login, logged, appliance, modules, sites, webhook, alerts } = parsed;
   const named = (key: string, paths: string | readonly string[] | undefined, isPublic = true): NamedFile[] =>
     [paths ?? []].flat().map((path) => ({ key, path: at(path), isPublic }));
   return [
     ...named('tls.caFile', tls.caFile),
     ...named('tls.caKeyFile', tls.caKeyFile, false),
     ...named('login.caFile', login.caFile),
+    ...named('webhook.caFile', serviceIn(webhook)?.caFile),
+    ...named('alerts.caFile', serviceIn(alerts)?.caFile),
     ...named('logged.witness', logged?.witness),
     ...named(
       'logged.cosigners',

@@ -72,11 +72,19 @@ function generatedProblems(deployment: Deployment): Problem[] {
     ...deployment.sites.flatMap((site, i) => {
       const config = nodeConfig(deployment, site.name, tokenConfig(site.token, deployment.name));
       const key = Object.keys(site.node).length > 0 ? `sites.${i}.node` : 'node';
-      return check('node.json', configSchema, config, key);
+      return [...check('node.json', configSchema, config, key), ...emptyClientsProblems(config)];
     }),
     ...check('profile.json', publishedSchema, clientProfile(deployment, false), 'profile'),
   ];
 }
+
+/** A node takes an empty list of apps for no list at all, which is the opposite of what it seems to say. */
+const emptyClientsProblems = (config: unknown): Problem[] =>
+  when(
+    JSON.stringify(config).includes('"clients":[]'),
+    ['login'],
+    'an empty list of "clients" would let every app in. List your apps, or write null if you mean that',
+  );
 
 /** Reports each value that is a duplicate of an earlier one. */
 function repeated(all: readonly Keyed[], message: (value: string, first: string) => string): Problem[] {

@@ -9,7 +9,7 @@ import * as v from '#protocol/schema';
 import { WAIT_SECONDS } from '#protocol/trust';
 import { ageRecipient, personName, signer } from '../../ceremony/participants.ts';
 import { machine } from './machines.ts';
-import { address, described, extraKeys, matching, path, urlOrNone } from './values.ts';
+import { address, described, extraKeys, matching, path, serviceOrNone } from './values.ts';
 
 const custodians = v.list(
   v.union([personName, v.strictObject({ name: personName, recipient: v.optional(ageRecipient) })]),
@@ -369,12 +369,12 @@ export const deploymentSchema = v.strictObject({
     {},
   ),
   webhook: described(
-    v.optional(urlOrNone),
-    'Where the nodes post account events, so that your backend can warn users of a takeover. `none` goes without.',
+    v.optional(serviceOrNone),
+    'Where the nodes post account events, so that your backend can warn users of a takeover: a secret URL, `{ url, caFile }` for a private authority, or `none`.',
   ),
   alerts: described(
-    v.optional(urlOrNone),
-    'The ping URL of a service such as Healthchecks, to which the snapshot job reports its daily check of the fleet. `none` goes without.',
+    v.optional(serviceOrNone),
+    'The ping URL of a service such as Healthchecks, to which the snapshot job reports its daily check of the fleet. It has the same forms as `webhook`.',
   ),
   snapshots: v.optional(snapshots, {}),
   logged: v.optional(logged),

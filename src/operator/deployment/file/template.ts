@@ -3,6 +3,7 @@
 import { toJsonSchema } from '@valibot/to-json-schema';
 import { ACCOUNTS_DEFAULT } from '#hsm/provisioning';
 import { FILL_IN } from '../../ceremony/plans/parameters.ts';
+import { ANCHOR_KEY_PREFIX } from './document.ts';
 import { PINS_FOLDER, PRESETS, type Preset, type PresetName } from './presets.ts';
 import { deploymentSchema } from './schema.ts';
 
@@ -54,15 +55,17 @@ const TPM_TOKENS = `custody: tpm
     spare: { module: softhsm, agent: ${FILL_IN} } # such as "https://spare.example.org:8445"`;
 
 /** Converts the schema to JSON Schema. Checks that JSON Schema cannot express are left to `readDeployment`. */
-export const jsonSchema = (): object =>
-  toJsonSchema(deploymentSchema, {
+export const jsonSchema = (): object => ({
+  ...toJsonSchema(deploymentSchema, {
     typeMode: 'input',
     errorMode: 'ignore',
     overrideSchema: ({ valibotSchema, jsonSchema: made }) =>
       'description' in valibotSchema
         ? { ...made, description: String(valibotSchema.description) }
         : undefined,
-  });
+  }),
+  patternProperties: { [`^${ANCHOR_KEY_PREFIX}`]: {} },
+});
 
 function modulesOf(hsm: PresetName | undefined): string {
   if (hsm === undefined)

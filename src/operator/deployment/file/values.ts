@@ -19,11 +19,25 @@ const isProtected = (url: URL | null): boolean =>
   url?.protocol === 'https:' ||
   (url?.protocol === 'http:' && ['localhost', '127.0.0.1', '[::1]'].includes(url.hostname));
 
-/** An address that the deployment file must name or decline. Plain HTTP would show its path, which may be a secret. */
-export const urlOrNone = v.pipe(
+const secretUrl = v.pipe(
   v.nonEmptyText(2048),
-  v.check((text) => text === NONE || isProtected(URL.parse(text)), `expected an https URL, or "${NONE}"`),
+  v.check((text) => isProtected(URL.parse(text)), 'expected an https URL'),
 );
 
-/** Returns the address in such a key, if it has one. */
-export const urlIn = (value: string | undefined): string | undefined => (value === NONE ? undefined : value);
+/** A service that the deployment file must name or decline. Plain HTTP would show its URL, which is a secret. */
+export const serviceOrNone = v.union(
+  [v.literal(NONE), secretUrl, v.strictObject({ url: secretUrl, caFile: v.optional(path) })],
+  `expected an https URL, "${NONE}", or the keys "url" and "caFile"`,
+);
+
+interface Service {
+  readonly url: string;
+  /** The authority of the service's certificate, if that is a private one. */
+  readonly caFile?: string | undefined;
+}
+
+/** Returns the service in such a key, if it names one. */
+export function serviceIn(value: string | Service | undefined): Service | undefined {
+  if (value === NONE) return undefined;
+  return typeof value === 'string' ? { url: value } : value;
+}

@@ -7,8 +7,8 @@ import { ENTRY_FILE } from '../../ceremony/steps/fleet-entry.ts';
 import { ROOT_FILE } from '../../ceremony/steps/sign-root.ts';
 import { ACME_SETTINGS } from '../certificates/acme.ts';
 import type { Deployment, Site } from '../deployment.ts';
-import { urlIn } from '../file/values.ts';
-import { CUSTODIANS_SOCKET, LOGIN_CA } from '../layout.ts';
+import { serviceIn } from '../file/values.ts';
+import { CUSTODIANS_SOCKET, LOGIN_CA, WEBHOOK_CA } from '../layout.ts';
 import { pinStoreOf } from './pin-store.ts';
 
 type Json = Readonly<Record<string, unknown>>;
@@ -83,6 +83,7 @@ export function nodeConfig(
     ...(login.minWaitSeconds !== undefined && { minSeconds: login.minWaitSeconds }),
     ...login.coolingOff,
   };
+  const events = serviceIn(webhook);
   const generated = {
     self: site.name,
     entryFile: ENTRY_FILE,
@@ -101,7 +102,8 @@ export function nodeConfig(
       {
         name: login.tenant,
         accountServices: [merged(accountService, login.node)],
-        ...(urlIn(webhook) && { eventsUrl: webhook }),
+        ...(events && { eventsUrl: events.url }),
+        ...(events?.caFile && { eventsCaFile: WEBHOOK_CA }),
         ...(Object.keys(coolingOff).length > 0 && { coolingOff }),
       },
     ],

@@ -24,10 +24,20 @@ import { legoFiles } from '../certificates/acme.ts';
 import { hostsOf } from '../certificates/addresses.ts';
 import { requestOf } from '../certificates/requests.ts';
 import type { Deployment, Site } from '../deployment.ts';
+import { serviceIn } from '../file/values.ts';
 import { nodeEntryOf } from '../fleet-lineage/entries.ts';
 import { readFleetLineage, stageOf } from '../fleet-lineage/lineage.ts';
 import { kubernetesFiles } from '../kubernetes/node.ts';
-import { deployFile, type Files, LOGIN_CA, PROJECT, RELEASE_KEYS, readAuthority, within } from '../layout.ts';
+import {
+  deployFile,
+  type Files,
+  LOGIN_CA,
+  PROJECT,
+  RELEASE_KEYS,
+  readAuthority,
+  WEBHOOK_CA,
+  within,
+} from '../layout.ts';
 import { signedRoots } from '../logged/roots.ts';
 import { type Release, releaseKeyOf } from '../release/release.ts';
 import { withSnapshotSecret } from '../snapshots/secrets.ts';
@@ -59,6 +69,7 @@ export function hostFiles(
   const held = ceremonies.tpmCustodyOf(active);
   const token = { name: active, token: held ? made : site.token.token };
   const { caFile } = deployment.login;
+  const webhookCa = serviceIn(deployment.webhook)?.caFile;
   const roots = signedRoots(deployment);
   // Use the first root that names the token's witness. A token that entered TPM custody after a standby witness
   // took over accepts no earlier root.
@@ -89,6 +100,7 @@ export function hostFiles(
         ),
     ),
     ...(caFile !== undefined && { [LOGIN_CA]: readAuthority(deployment.at(caFile), 'login.caFile') }),
+    ...(webhookCa && { [WEBHOOK_CA]: readAuthority(deployment.at(webhookCa), 'webhook.caFile') }),
   };
   const installed = withFilesIn(token.token, () => join(INSTALLED_FILES, active));
   const environment = moduleEnvironment('/var/lib/holdfast', installed);

@@ -21,18 +21,32 @@ export interface FolderHistory {
   readonly stage: number;
 }
 
+const NODE_CONFIG = 'etc/node.json';
+
+/** Whether node.json has the URL of a webhook. That is a secret, so the file then goes into a Secret. */
+const hasWebhook = ({ etc }: ContainerNode): boolean => String(etc['node.json']).includes('"eventsUrl"');
+
 export function kubernetesFiles(deployment: Deployment, node: ContainerNode, history: FolderHistory): Files {
   const { site, fleet, etc } = node;
+  const secretSettings = hasWebhook(node) ? [NODE_CONFIG] : [];
+  const publicSettings = Object.keys(etc)
+    .map((name) => `etc/${name}`)
+    .filter((path) => !secretSettings.includes(path));
+  const secrets = [
+    ...(deployment.tls.acme ? [] : [{ name: 'holdfast-tls', files: ['tls.crt=tls.pem'] }]),
+    ...(hasWebhook(node) ? [{ name: 'holdfast', files: secretSettings }] : []),
+  ];
   const keys = {
     namespace: site.kubernetes.namespace,
     // The label is set only with `siteGuard`, because it also goes on the namespace, which a namespace administrator
     // may not change.
     ...(site.kubernetes.siteGuard && { labels: [{ pairs: { 'holdfast/node': `${site.name}.${fleet}` } }] }),
-    configMapGenerator: [{ name: 'holdfast', files: Object.keys(etc).map((name) => `etc/${name}`) }],
-    ...(!deployment.tls.acme && { secretGenerator: [{ name: 'holdfast-tls', files: ['tls.crt=tls.pem'] }] }),
+    configMapGenerator: [{ name: 'holdfast', files: publicSettings }],
+    ...(secrets.length > 0 && { secretGenerator: secrets }),
   };
   const additions = [
     base(node),
+    secretConfig(node),
     oldFolderGuard(history),
     restarts(node),
     disruptionBudget(node),
@@ -66,6 +80,13 @@ function base({ site, environment }: ContainerNode): Addition {
   };
 }
 
+function secretConfig(node: ContainerNode): Addition {
+  if (!hasWebhook(node)) return {};
+  const sources = [{ configMap: { name: 'holdfast' } }, { secret: { name: 'holdfast' } }];
+  const volumes = [{ name: 'config', configMap: null, projected: { sources } }];
+  return { patches: [podPatch("node.json has the webhook's secret URL.", { spec: { volumes } })] };
+}
+
 /**
  * Adds the annotations that site-guard.yaml compares. They are added even without `siteGuard`, because the
  * admission policy stays in a cluster after the setting is removed.
@@ -77,7 +98,7 @@ function oldFolderGuard({ shares, knownShares, stage }: FolderHistory): Addition
     'holdfast/stage': String(stage),
   };
   const why = 'With these, the site guard refuses an old folder.';
-  const target = { kind: 'ConfigMap|StatefulSet', name: 'holdfast' };
+  const target = { kind: 'ConfigMap|Secret|StatefulSet', name: 'holdfast' };
   // kustomize takes the kind and the name from the target.
   const patch = yamlText(why, { apiVersion: 'v1', kind: 'any', metadata: { name: 'any', annotations } });
   return { patches: [{ target, patch }] };

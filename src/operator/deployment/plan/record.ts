@@ -8,6 +8,7 @@ import { jsonText } from '#protocol/base';
 import * as v from '#protocol/schema';
 import type { Deployment } from '../deployment.ts';
 import { CEREMONIES } from '../layout.ts';
+import { withoutSecrets } from './settings.ts';
 
 /** The record is stored beside the transcripts, so that it also catches mistakes in a retyped deployment file. */
 const RECORD_FILE = `${CEREMONIES}/generated.json`;
@@ -39,7 +40,9 @@ export type GenerationRecord = v.Output<typeof recordSchema>;
 /** Reads the record. It is undefined before the first generation, and for files of release 0.6 or earlier. */
 export function readRecord({ at }: Deployment): GenerationRecord | undefined {
   if (!existsSync(at(RECORD_FILE))) return undefined;
-  const record = readConfiguration(at(RECORD_FILE), recordSchema).value;
+  const saved = readConfiguration(at(RECORD_FILE), recordSchema).value;
+  // Release 0.9 recorded the secret URLs in clear.
+  const record = { ...saved, settings: withoutSecrets(saved.settings) };
   // Releases 0.7 and 0.8 recorded `appliance.vendors` as `appliance.makers`. Rename it, or the plan would report
   // new vendors.
   const { 'appliance.makers': vendors, ...settings } = record.settings;

@@ -1,5 +1,6 @@
 /** Flattens the deployment file into a list of keys and values, and compares two such lists. */
 import { readFileSync, statSync } from 'node:fs';
+import { utf8 } from '#protocol/base';
 import { hash } from '#protocol/statements';
 import type { Deployment } from '../deployment.ts';
 import { namedFiles } from '../file/named-files.ts';
@@ -16,6 +17,26 @@ export interface Change {
   readonly to: string | undefined;
   readonly effects: readonly Effect[];
   readonly warning: string | undefined;
+}
+
+/** The settings that are a secret URL, and the key that has one inside a list of extra keys for node.json. */
+const SECRET_SETTING = /^(webhook|alerts)(\.url)?$/;
+const SECRET_MEMBER = 'eventsUrl';
+
+/** Replaces a URL with a short digest, which shows that it has changed. Other values, such as "none", stay. */
+const concealed = (value: unknown): unknown =>
+  typeof value === 'string' && URL.canParse(value) ? `secret ${hash(utf8(value)).slice(0, 8)}` : value;
+
+/** Conceals the secret URLs, because settings are printed and recorded. Settings without any stay as they are. */
+export function withoutSecrets(settings: Settings): Settings {
+  const conceal = (key: string, json: string): string => {
+    if (SECRET_SETTING.test(key)) return JSON.stringify(concealed(JSON.parse(json)));
+    if (!json.includes(`"${SECRET_MEMBER}":`)) return json;
+    return JSON.stringify(JSON.parse(json), (name, value) =>
+      name === SECRET_MEMBER ? concealed(value) : value,
+    );
+  };
+  return Object.fromEntries(Object.entries(settings).map(([key, json]) => [key, conceal(key, json)]));
 }
 
 function flatten(key: string, value: unknown): [string, string][] {
@@ -40,7 +61,7 @@ export function settingsOf(deployment: Deployment, release: Release): Settings {
     .map(({ key, path }) => [key, hash(readFileSync(path))] as const);
   for (const [key, digest] of [...digests, ['release', release.measurement] as const])
     settings[key] = `${settings[key]} (${digest.slice(0, 8)})`;
-  return settings;
+  return withoutSecrets(settings);
 }
 
 export function changesBetween(before: Settings, after: Settings, runtime: Deployment['runtime']): Change[] {

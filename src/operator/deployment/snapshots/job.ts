@@ -3,14 +3,14 @@
 import { basename, join } from 'node:path';
 import { parseDocument } from 'yaml';
 import { readText } from '#platform/system';
-import { jsonText } from '#protocol/base';
+import { fail, jsonText } from '#protocol/base';
 import { ENTRY_FILE } from '../../ceremony/steps/fleet-entry.ts';
 import { ROOT_FILE } from '../../ceremony/steps/sign-root.ts';
 import { type JobConfig, shortFleetId } from '../../fleet-snapshots/job/config.ts';
 import type { CeremonyHistory } from '../ceremonies/history.ts';
 import { addressedEntry } from '../certificates/addresses.ts';
 import type { Deployment } from '../deployment.ts';
-import { urlIn } from '../file/values.ts';
+import { serviceIn } from '../file/values.ts';
 import { cronJobFiles } from '../kubernetes/snapshot-job.ts';
 import {
   deployFile,
@@ -28,6 +28,7 @@ import type { Release } from '../release/release.ts';
 import { hasSecretPerNode, missingSecretFiles, secretFileOf } from './secrets.ts';
 
 const ADDRESSED_ENTRY = 'addressed-entry.json';
+const ALERTS_CA = 'alerts-ca.pem';
 
 const source = (name: string): string => readText(join(PROJECT, 'deploy/snapshot-job', name));
 
@@ -39,6 +40,11 @@ export function snapshotJobFiles(
 ): Files {
   const { runtime, snapshots } = deployment;
   if (missingSecretFiles(deployment).length > 0) return {};
+  if (serviceIn(deployment.alerts)?.caFile !== undefined && release.version.startsWith('0.9.'))
+    fail(
+      'configuration',
+      `alerts.caFile needs release 0.10 or later, and ${release.file} is ${release.version}`,
+    );
   const etc = within('etc', configFiles(deployment, ceremonies));
   const id = shortFleetId(ceremonies.fleetId);
   if (runtime === 'kubernetes') return { ...etc, ...cronJobFiles(deployment, id, Object.keys(etc)) };
@@ -86,15 +92,22 @@ function dailyCheck(
   deployment: Deployment,
   ceremonies: CeremonyHistory,
 ): { alerts: JobConfig['alerts']; files: Files } | undefined {
-  const url = urlIn(deployment.alerts);
+  const { url, caFile } = serviceIn(deployment.alerts) ?? {};
   if (url === undefined) return undefined;
   const root = signedRoots(deployment).at(-1);
   const names = deployment.sites.map(({ name }) => name);
   return {
-    alerts: { url, names, rootFile: root && ROOT_FILE, entryFile: ADDRESSED_ENTRY },
+    alerts: {
+      url,
+      caFile: caFile && ALERTS_CA,
+      names,
+      rootFile: root && ROOT_FILE,
+      entryFile: ADDRESSED_ENTRY,
+    },
     files: {
       [ADDRESSED_ENTRY]: `${addressedEntry({ deployment, ceremonies }).line}\n`,
       ...(root && { [ROOT_FILE]: root.text }),
+      ...(caFile && { [ALERTS_CA]: readAuthority(deployment.at(caFile), 'alerts.caFile') }),
     },
   };
 }

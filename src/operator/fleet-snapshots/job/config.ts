@@ -19,6 +19,8 @@ export const jobConfig = v.strictObject({
   alerts: v.optional(
     v.strictObject({
       url: v.httpUrl(2048),
+      /** The authority of that service's certificate, if it is a private one. */
+      caFile: v.optional(path),
       /** The name of the node at each of `urls`. */
       names: v.array(v.string()),
       /** The root of a logged fleet. */

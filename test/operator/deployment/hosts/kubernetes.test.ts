@@ -45,6 +45,23 @@ describe.runIf(existsSync(KUBECTL))("a site's kustomization", () => {
     expect(kinds.join()).not.toMatch(/Monitor|Prometheus|Issuer|Role|Account/);
   });
 
+  test("keeps the webhook's URL in a Secret, which the pod mounts and the site guard protects", () => {
+    const url = 'https://app.example/hooks/s3cret';
+    const folder = writeKustomization([{ webhook: url }]);
+    const objects = parseAllDocuments(String(execFileSync(KUBECTL, ['kustomize', folder]))).map((one) =>
+      one.toJS(),
+    );
+    const named = (kind: string) =>
+      objects.find((one) => one.kind === kind && one.metadata.name === 'holdfast');
+    expect(JSON.stringify(objects)).not.toContain('s3cret');
+    expect(atob(named('Secret').data['node.json'].replace(/\s/g, ''))).toContain(url);
+    expect(named('Secret').metadata.annotations).toHaveProperty('holdfast/shares');
+    expect(named('StatefulSet').spec.template.spec.volumes).toContainEqual({
+      name: 'config',
+      projected: { sources: [{ configMap: { name: 'holdfast' } }, { secret: { name: 'holdfast' } }] },
+    });
+  });
+
   test('has the site guard by default', () => {
     expect(build([])).toHaveProperty('ValidatingAdmissionPolicyBinding');
   });
