@@ -77,7 +77,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
       expect(users.match(/\S+/g)?.sort()).toEqual(['holdfast', 'holdfast', 'holdfast-server']);
     }
     await fleet.makeFirstBackup();
-    expect([operator, ...fleet.hosts].reduce((sum, { prompts }) => sum + prompts, 0)).toBe(68);
+    expect([operator, ...fleet.hosts].reduce((sum, { prompts }) => sum + prompts, 0)).toBe(56);
   });
 
   test('the journal records the priority of each log line', async () => {

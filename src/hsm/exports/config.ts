@@ -3,7 +3,7 @@
 export { NEW_FLEET_NEEDED } from '../counters/first-release.ts';
 export { useFilesBeside } from '../files-beside.ts';
 export { foreground, tryAgain } from '../foreground.ts';
-export { codeOn, ROW_LETTERS, readCard, readRow, rowCheckOf } from '../pin/card.ts';
+export { codeOn, ROW_LETTERS, readCard, readRow, rowCheckOf, splitRows } from '../pin/card.ts';
 export { CARD_PIN_LENGTH_MAX, fitPinFormat, generatePin } from '../pin/generate.ts';
 export { obtainPin, type PinOptions, readPin, readPinAtOnce } from '../pin/pin.ts';
 export { hasUnrepeatablePins, inheritedPin } from '../pin/reexec.ts';

@@ -39,6 +39,15 @@ export function readRow(typed: string, number: number): string {
       );
 }
 
+const ROWS = new RegExp(`^[${LETTERS}]{${ROW_LETTERS + 2 * CHECK_LETTERS + 1},}$`);
+const FULL_ROW = new RegExp(`.{1,${ROW_LETTERS + CHECK_LETTERS}}`, 'g');
+
+/** Splits an answer in which somebody has typed several rows. Any other answer stays as it is. */
+export function splitRows(typed: string): string[] {
+  const letters = typed.replace(/\d\.|[\s-]/g, '').toLowerCase();
+  return ROWS.test(letters) ? [...(letters.match(FULL_ROW) ?? [])] : [typed];
+}
+
 const LINE = /^(Ceremony|Token|PIN|Custodian): +(.*)$/gm;
 const CODE = /^Code:([\s\S]*?)^Keep /m;
 

@@ -97,6 +97,12 @@ export const attendedParameters = {
  */
 export const thresholdAttendance = v.optional(v.literal('threshold'));
 
+/**
+ * The schema of `checklists`. With it, the statements that one role confirms together are asked as one list.
+ * Transcripts of earlier releases lack it, and their plans must stay as they were.
+ */
+export const checklistsParameter = v.optional(v.literal(true));
+
 export type AttendedParameters = v.Output<ReturnType<typeof v.strictObject<typeof attendedParameters>>> & {
   /** `remote`: custodians give their cards at an unlock socket. By default everybody is in the room. */
   readonly attendance?: 'threshold' | 'remote' | undefined;

@@ -40,6 +40,8 @@ export interface Confirmation extends ScriptTopic {
    * @param exceptions descriptions of the exceptions recorded so far
    */
   readonly shows?: (facts: Facts, exceptions: readonly string[]) => string;
+  /** Only the signatures at the ceremony's end follow, so a signer may confirm and sign with one answer. */
+  readonly isLast?: true;
 }
 
 /** A digest that the operator reads aloud as words, and that every observer compares. */

@@ -49,6 +49,16 @@ it('a custodian retypes only a row of the card that has a mistake, or that belon
   ]);
 });
 
+it('a custodian may type several rows in one answer, and goes on from a row that is mistyped', async () => {
+  expect(await typing(rows.map((row, i) => `${i + 1}. ${row}`).join(' '))).toBe(code);
+  const mistyped = rows.with(
+    2,
+    rows[2]!.replace(/.$/, (letter) => (letter === 'q' ? 'p' : 'q')),
+  );
+  expect(await typing(mistyped.join(''), rows.slice(2).join(' '))).toBe(code);
+  expect(asked.map(({ row }) => row)).toEqual(['Row 1>', 'Row 1>', 'Row 3>']);
+});
+
 it('a custodian can ask to see the code while typing it', async () => {
   const [first = '', ...others] = rows;
   await typing(first, 'show', ...others);

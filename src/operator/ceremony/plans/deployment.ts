@@ -9,6 +9,7 @@ import * as v from '#protocol/schema';
 import { WAIT_SECONDS } from '#protocol/trust';
 import { HANDOVER } from '../cards/custody.ts';
 import {
+  checklistsParameter,
   DISTINCT_PARTICIPANTS,
   ENOUGH_CUSTODIANS,
   hasDistinctParticipants,
@@ -51,6 +52,7 @@ const shape = v.strictObject({
   signing: v.strictObject({ ...namedToken.entries, keyName: shortText }),
   release: releaseToSign,
   root: v.optional(firstRoot),
+  checklists: checklistsParameter,
 });
 export type DeploymentParameters = v.Output<typeof shape>;
 
@@ -174,9 +176,8 @@ function deployment(value: unknown): Plan<CeremonyWorkspace> {
     title: `A release key, ${root ? 'a root, ' : ''}${nodes.length} nodes and ${spares.length} spares: ${params.ceremony}`,
     participants: { ...params.people, custodians: params.custody.custodians },
     parameters: asFacts(params),
-    // Use checklists only with a root. Without one, the plan must stay the same as in earlier releases, so that
-    // their transcripts and scripted answers still match.
-    steps: root ? checklists.reduce(withChecklist, steps) : steps,
+    // Earlier releases used checklists only with a root, and their transcripts must still match.
+    steps: params.checklists || root ? checklists.reduce(withChecklist, steps) : steps,
   };
 }
 

@@ -10,6 +10,7 @@ import * as v from '#protocol/schema';
 import {
   ageRecipient,
   attendedParameters,
+  checklistsParameter,
   DISTINCT_PARTICIPANTS,
   ENOUGH_CUSTODIANS,
   hasDistinctParticipants,
@@ -73,6 +74,8 @@ const parameters = v.pipe(
   v.strictObject({
     ...attendedParameters,
     attendance: thresholdAttendance,
+    /** Only for signing with keys that are there. */
+    checklists: checklistsParameter,
     keys: v.picklist(['make', 'there']),
     tokens: v.list(token, 1, 16),
     /** The release to sign. Every code-signing key signs it. */

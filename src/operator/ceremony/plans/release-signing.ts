@@ -12,20 +12,30 @@ import { toId } from '#protocol/base';
 import type { Plan, Step } from '../plan.ts';
 import type { RehearsalPrompter } from '../run/rehearsal.ts';
 import type { CeremonyWorkspace } from '../run/workspace.ts';
+import { type Checklist, withChecklist } from '../steps/checklist.ts';
 import {
   CUSTODY_PROOF,
   closingStep,
   custodyProofStep,
   handoverStep,
   identifyTokenStep,
+  OPENING,
   openingStep,
+  UNLOCKED,
   unlockStep,
 } from '../steps/common.ts';
 import { keyConditions, requireToken, tokenStepId } from '../steps/create-key.ts';
 import { prerequisiteParameters } from '../steps/existing-fleet.ts';
 import { misuseStepId } from '../steps/node-token.ts';
 import { prepareTokenSteps } from '../steps/prepare-token.ts';
-import { releaseNote, signatureStepId, signReleaseSteps } from '../steps/sign-release.ts';
+import {
+  COMPARE_STEP,
+  compareMeasurementStep,
+  releaseNote,
+  signatureStep,
+  signatureStepId,
+  signReleaseSteps,
+} from '../steps/sign-release.ts';
 import {
   machinePinFile,
   machinePinStep,
@@ -105,14 +115,22 @@ function signWithEarlierKeys(params: SigningParameters, release: Release): Varia
   // Remove the signatures from the opening step, because in so short a ceremony the signatures at its end are
   // enough.
   const { sign: _, ...unsigned } = openingStep(params, params.tokens);
+  const opening = params.attendance ? unsigned : openingStep(params, params.tokens);
+  const unlocking = [unlockStep(params, namesIn(keyed)), ...keyed.flatMap(existingKeySteps)];
+  const comparing = compareMeasurementStep(release);
+  const signing = [...signers.map((token) => signatureStep(token, release)), closingStep(last, params)];
+  if (!params.checklists)
+    return { steps: [opening, ...unlocking, comparing, ...signing], nextSteps: [NOTE_NEXT_STEP] };
+
+  const checklist: Checklist = {
+    id: 'checklist/release',
+    title: 'look at the room and the machine, and compare the program and the release',
+    of: [OPENING, COMPARE_STEP],
+    before: UNLOCKED,
+    includesDigests: true,
+  };
   return {
-    steps: [
-      params.attendance ? unsigned : openingStep(params, params.tokens),
-      unlockStep(params, namesIn(keyed)),
-      ...keyed.flatMap(existingKeySteps),
-      ...signReleaseSteps(release, signers),
-      closingStep(last, params),
-    ],
+    steps: withChecklist([opening, comparing, ...unlocking, ...signing], checklist),
     nextSteps: [NOTE_NEXT_STEP],
   };
 }
@@ -124,7 +142,7 @@ const NOTE_NEXT_STEP =
 function nextStepFor(token: AnyToken, ceremony: string): string {
   const withCards = `with the cards of "${ceremony}" (pin.custodians)`;
   if (!isKeyed(token))
-    return `Give the token ${token.name} to the witness, and name it in the witness's configuration (token), ${withCards}. "holdfast witness setup" makes the keys in it.`;
+    return `Give the token ${token.name} to the witness, and name it in the witness's configuration (token), ${withCards}. "holdfast witness setup --config witness.json" makes the keys in it.`;
   const to = {
     code: 'into the key file of the launcher (/etc/holdfast/release-keys) at every node.',
     entries: `into the parameters of root-keys (release.keys). Name the token in the operator's configuration (release), ${withCards}.`,

@@ -153,7 +153,7 @@ function retireFleet(value: unknown): Plan<CeremonyWorkspace> {
     ],
     nextSteps: [
       `If clients pin the entry: give them ${ENTRY_FILE}, which replaces it.`,
-      `If they get it over the air: name the transcript as evidence in the operator's configuration (fleets.evidence), and run "holdfast operator retire ${params.fleet} --retired".`,
+      `If they get it over the air: name the transcript as evidence in the operator's configuration (fleets.evidence), and run "holdfast operator retire ${params.fleet} --retired --config operator.json".`,
       "Destroy the custodians' cards of these tokens, and erase the nodes' disks. Nothing opens what is on them any more.",
     ],
   };

@@ -128,8 +128,8 @@ async function executeStep<Workspace>(
 ): Promise<Pick<Progress, 'status' | 'checked'>> {
   try {
     const who = new Set<string>();
-    const confirm = async ({ by, statement }: Confirmation): Promise<void> => {
-      for (const name of (await session?.confirm(by, statement, step.id)) ?? []) who.add(name);
+    const confirm = async ({ by, statement, isLast }: Confirmation): Promise<void> => {
+      for (const name of (await session?.confirm(by, statement, step.id, isLast)) ?? []) who.add(name);
     };
     for (const confirmation of step.confirm ?? [])
       if (confirmation.shows === undefined) await confirm(confirmation);

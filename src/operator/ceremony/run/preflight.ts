@@ -165,7 +165,8 @@ async function requireAppliance(
   const host = await requireHost(appliance);
   await requireApprovedPrograms(url, host, appliance.firmwarePrograms);
   const status = await fetchStatus(url);
-  if (status.state === 'lost') refuse('has a token that it cannot open: see "holdfast appliance status"');
+  if (status.state === 'lost')
+    refuse('has a token that it cannot open: see "holdfast appliance status NODE"');
   if ((status.custody === undefined) !== isNew) refuse(`holds ${isNew ? 'a token already' : 'no token'}`);
   if (refusesOperator(status, operatorKey)) refuse("has a disk that was made for another operator's key");
   if (!isNew) return host;
@@ -173,7 +174,9 @@ async function requireAppliance(
   if (status.state !== 'unconfigured') refuse('has a node already: write its disk anew');
   const roots = policy?.vendorRoots ?? fixedPolicy.makers;
   if (!hasVendorRoot(host.certificate, vendors, { intermediates: host.intermediates, roots }))
-    refuse('has a TPM of a vendor that the fleet has not sealed: run "holdfast appliance policy" first');
+    refuse(
+      'has a TPM of a vendor that the fleet has not sealed: run "holdfast appliance policy --key KEY" first',
+    );
   return host;
 }
 

@@ -10,7 +10,7 @@ import { isSignedBy, type Signer } from '../../signer.ts';
 import type { ReadBack } from '../cards/read-back.ts';
 import { type Participants, type Person, type Role, signersOf, withRole } from '../participants.ts';
 import { digestConfirmation, type Facts, type SpokenDigest } from '../plan.ts';
-import { END, EXCEPTION, SIGNATURE, type Transcript, wordRows } from '../transcript/transcript.ts';
+import { describeSpoken, END, EXCEPTION, SIGNATURE, type Transcript } from '../transcript/transcript.ts';
 
 /** A deviation from the plan, and who takes responsibility for continuing. */
 export interface Exception {
@@ -26,7 +26,8 @@ export interface Reply {
 
 export interface Prompter {
   print(text: string): void;
-  confirm(by: Person, statement: string): Promise<Reply>;
+  /** @param isLast whether only this person's last signature follows, so that one answer may give both */
+  confirm(by: Person, statement: string, isLast?: boolean): Promise<Reply>;
   /**
    * Asks whether to continue although something is wrong, and who takes responsibility. Undefined means stop.
    */
@@ -76,10 +77,10 @@ export class CeremonySession {
   }
 
   /** Asks everybody with this role. @returns their names @throws `not-confirmed` */
-  async confirm(role: Role, statement: string, stepId: string): Promise<string[]> {
+  async confirm(role: Role, statement: string, stepId: string, isLast = false): Promise<string[]> {
     const confirmers = withRole(this.participants, role);
     for (const person of confirmers)
-      this.#requireConfirmed(await this.prompter.confirm(person, statement), person, stepId);
+      this.#requireConfirmed(await this.prompter.confirm(person, statement, isLast), person, stepId);
     return confirmers.map(({ name }) => name);
   }
 
@@ -89,10 +90,7 @@ export class CeremonySession {
 
   /** The operator reads the words aloud, and every observer compares them. @returns who compared */
   readAloud(spoken: SpokenDigest, facts: Facts, stepId: string): Promise<string[]> {
-    const digest = spoken.digest(facts);
-    this.prompter.print(
-      [`Read aloud: ${spoken.what}`, `  ${digest}`, ...wordRows(digest).map((row) => `  ${row}`)].join('\n'),
-    );
+    this.prompter.print(describeSpoken(spoken, facts));
     return this.confirm('observer', digestConfirmation(spoken), stepId);
   }
 

@@ -1,7 +1,8 @@
 /** Asks the confirmations of several steps as one numbered list, so that each person answers once. */
 import { isDeepStrictEqual } from 'node:util';
 import { assert } from '#protocol/base';
-import type { Confirmation, RecordedFacts, Step } from '../plan.ts';
+import { type Confirmation, digestConfirmation, type RecordedFacts, type Step } from '../plan.ts';
+import { describeSpoken } from '../transcript/transcript.ts';
 
 export const TOKENS_CHECKLIST = 'checklist/tokens';
 
@@ -14,6 +15,8 @@ export interface Checklist {
   readonly before: string;
   /** Lines with the parameters that the statements refer to. People see them before they answer. */
   readonly shows?: readonly string[] | undefined;
+  /** Whether the checklist also gathers the digests that these steps have read aloud. */
+  readonly includesDigests?: true;
 }
 
 type Item = Confirmation & { readonly step: Step<never> };
@@ -29,18 +32,32 @@ export function withChecklist<Workspace>(
   const isListed = ({ id }: Step<Workspace>): boolean => list.of.includes(id);
   const items = steps
     .filter(isListed)
-    .flatMap((step) => (step.confirm ?? []).map((confirmation) => ({ ...confirmation, step })));
+    .flatMap((step) => confirmationsOf(step, list).map((confirmation) => ({ ...confirmation, step })));
   if (items.length === 0) return steps;
 
   const position = steps.findIndex(({ id }) => id === list.before);
   const isInTime = items.every(({ step }) => step.execute === undefined || steps.indexOf(step) >= position);
   assert(position >= 0 && isInTime, `${list.id} must come before what it permits`);
-  const unprompted = steps.map((step) => (isListed(step) ? { ...step, confirm: [] } : step));
+  const gathered = { confirm: [], ...(list.includesDigests && { readAloud: [] }) };
+  const unprompted = steps.map((step) => (isListed(step) ? { ...step, ...gathered } : step));
   return [
     ...unprompted.slice(0, position),
     checklistStep(list, items),
     ...unprompted.slice(position).map((step) => ({ ...step, dependsOn: [list.id, ...step.dependsOn] })),
   ];
+}
+
+function confirmationsOf({ confirm = [], readAloud = [] }: Step<never>, list: Checklist): Confirmation[] {
+  if (!list.includesDigests) return [...confirm];
+  const digests = readAloud.map(
+    (spoken): Confirmation => ({
+      topic: spoken.what,
+      by: 'observer',
+      statement: digestConfirmation(spoken),
+      shows: (facts) => describeSpoken(spoken, facts),
+    }),
+  );
+  return [...confirm, ...digests];
 }
 
 function checklistStep({ id, title, shows: lines = [] }: Checklist, items: readonly Item[]): Step<unknown> {

@@ -90,7 +90,10 @@ const HAVE_CARDS: Confirmation = {
  */
 export function closingStep(
   last: readonly string[],
-  { attendance }: Pick<AttendedParameters, 'attendance'> = {},
+  {
+    attendance,
+    checklists,
+  }: Pick<AttendedParameters, 'attendance'> & { readonly checklists?: true | undefined } = {},
 ): AttendedStep {
   return {
     id: CLOSING,
@@ -106,6 +109,7 @@ export function closingStep(
           'every difference from the script is on record as an exception, and the notes on paper say the same',
         shows: (_facts, exceptions) =>
           [`exceptions on record: ${exceptions.length}`, ...exceptions].join('\n  '),
+        ...(checklists && { isLast: true }),
       },
     ],
     readBack: async (workspace) => ({ cardsLeft: workspace.cardsLeft() }),

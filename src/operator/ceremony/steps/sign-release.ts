@@ -28,7 +28,7 @@ export function signReleaseSteps(
   return [compareMeasurementStep(release), ...signers.map((token) => signatureStep(token, release))];
 }
 
-function compareMeasurementStep({ version, platform, measurement }: Release): Step<CeremonyWorkspace> {
+export function compareMeasurementStep({ version, platform, measurement }: Release): Step<CeremonyWorkspace> {
   return {
     id: COMPARE_STEP,
     role: 'observer',

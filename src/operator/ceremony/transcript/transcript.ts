@@ -21,7 +21,7 @@ import * as v from '#protocol/schema';
 import { hash } from '#protocol/statements';
 import type { Signer } from '../../signer.ts';
 import type { Person, Role } from '../participants.ts';
-import type { Fact, Facts } from '../plan.ts';
+import type { Fact, Facts, SpokenDigest } from '../plan.ts';
 import { bytesToSign } from './signature.ts';
 
 /** Appears in the facts of the first line. Transcripts of another format are refused. */
@@ -281,4 +281,10 @@ export function wordRows(digest: Id): string[] {
   return [0, 6, 12, 18].map(
     (from) => `${`${from + 1}`.padStart(2)}  ${words.slice(from, from + 6).join(' ')}`,
   );
+}
+
+/** Formats a digest that the operator reads aloud. */
+export function describeSpoken({ what, digest: digestOf }: SpokenDigest, recorded: Facts): string {
+  const digest = digestOf(recorded);
+  return [`Read aloud: ${what}`, digest, ...wordRows(digest)].join('\n  ');
 }

@@ -1,9 +1,9 @@
 /**
  * Lets a custodian type the code on a card row by row, so that a typing error costs one row and not all of
- * them.
+ * them. Several rows may be in one answer.
  */
 import { existsSync } from 'node:fs';
-import { isCode, readRow } from '#hsm/config';
+import { isCode, readRow, splitRows } from '#hsm/config';
 import { say } from '#platform/output';
 import { HoldfastError, Secret } from '#protocol/base';
 import type { LineReader } from './line-reader.ts';
@@ -26,7 +26,7 @@ export async function readCardCode(
     say(
       '  Type the code row by row, or scan the square on the card. The screen does not show it, unless you type "show".',
     );
-  else if (first !== 'show' && !isCode(first)) readRow(first, 1);
+  else if (first !== 'show' && !isCode(first)) readRow(splitRows(first)[0] ?? '', 1);
   const given = first === undefined ? [] : [first];
   let hidden = true;
   let code = '';
@@ -37,11 +37,14 @@ export async function readCardCode(
     // Accept a complete code at once, because a scanner enters all rows together.
     else if (isCode(typed)) return new Secret(typed);
     else {
-      const letters = lettersOf(typed, row);
-      if (letters === undefined) continue;
-      code += letters;
-      if (isCode(code)) return new Secret(code);
-      row += 1;
+      // After a mistyped row, ask for that row and those after it again.
+      for (const part of splitRows(typed)) {
+        const letters = lettersOf(part, row);
+        if (letters === undefined) break;
+        code += letters;
+        if (isCode(code)) return new Secret(code);
+        row += 1;
+      }
       if (row <= ROWS_MAX) continue;
       say('  These rows do not form a valid code. Begin again with the first row.');
       [row, code] = [1, ''];

@@ -37,6 +37,8 @@ export class TerminalPrompter implements Prompter {
   /** Files of signing keys by the person's name, from the command line. */
   readonly #files: ReadonlyMap<string, string>;
   readonly #signers = new Map<string, Signer>();
+  /** Those who have agreed to their next signature with their last confirmation. */
+  readonly #haveAgreedToSign = new Set<string>();
 
   constructor(reader: LineReader, participants: Participants, files: ReadonlyMap<string, string>) {
     this.#reader = reader;
@@ -48,15 +50,22 @@ export class TerminalPrompter implements Prompter {
     say(`\n${text}`);
   }
 
-  async confirm({ name, role }: Person, statement: string): Promise<Reply> {
+  async confirm(person: Person, statement: string, isLast = false): Promise<Reply> {
+    const { name, role } = person;
+    const takesKey = isLast && !this.#signers.has(name) && !this.#files.has(name);
+    const question = takesKey
+      ? `  Give your key to confirm that and to sign the transcript. Otherwise answer no or exception.\n${keyQuestion(person)}`
+      : `  ${isLast ? 'Yes also signs the transcript. ' : ''}yes, no or exception> `;
     const exceptions: Exception[] = [];
     for (;;) {
-      const answer = await this.#reader.ask(`\n${name} (${role}): ${statement}\n  yes, no or exception> `);
-      if (answer === 'yes') return { confirmed: true, exceptions };
+      const answer = await this.#reader.ask(`\n${name} (${role}): ${statement}\n${question}`);
       if (answer === 'no') return { confirmed: false, exceptions };
       if (answer === 'exception') exceptions.push(await this.#readException());
-      else say(`  "${answer}" is no answer to this question.`);
+      else if (answer === 'yes' || (takesKey && (await this.#tryKey(name, answer)))) break;
+      else if (!takesKey) say(`  "${answer}" is no answer to this question.`);
     }
+    if (isLast) this.#haveAgreedToSign.add(name);
+    return { confirmed: true, exceptions };
   }
 
   async requestException(problem: string): Promise<Exception | undefined> {
@@ -71,14 +80,16 @@ export class TerminalPrompter implements Prompter {
     }
   }
 
-  async signer({ name, role }: Person, what = 'the transcript so far'): Promise<Signer> {
+  async signer(person: Person, what = 'the transcript so far'): Promise<Signer> {
+    const { name, role } = person;
     const signs = `\n${name} (${role}) signs ${what}.`;
     // A signer who is asked for the path of their key agrees by giving it, so no further question is needed.
     const isAskedForPath = !this.#signers.has(name) && !this.#files.has(name);
     if (isAskedForPath) say(signs);
-    const found = this.#signers.get(name) ?? (await this.#open(name, role));
+    const found = this.#signers.get(name) ?? (await this.#open(person));
     this.#signers.set(name, found);
-    if (!isAskedForPath) await this.#reader.ask(`${signs} Enter> `);
+    const hasAgreed = this.#haveAgreedToSign.delete(name);
+    if (!isAskedForPath && !hasAgreed) await this.#reader.ask(`${signs} Enter> `);
     return found;
   }
 
@@ -124,7 +135,7 @@ export class TerminalPrompter implements Prompter {
     return retryOnInputError(async () => {
       const path = await (isForRole
         ? this.#reader.ask(
-            '  A custodian types their card, or the path of its file. The screen shows neither.\n  Row 1> ',
+            '  A custodian types their card, or the path of its file. The screen shows neither.\n  All rows may go into one answer.\n  Row 1> ',
             true,
           )
         : this.#reader.ask('  A custodian gives the path of their cards, or "type" to type them> '));
@@ -182,21 +193,35 @@ export class TerminalPrompter implements Prompter {
     }
   }
 
-  async #open(name: string, role: string): Promise<Signer> {
-    const given = this.#files.get(name);
+  async #open(person: Person): Promise<Signer> {
+    const given = this.#files.get(person.name);
     if (given !== undefined) return openSigningKey(given, this.#reader);
-    return retryOnInputError(async () => {
-      const signer = await openSigningKey(
-        await this.#reader.ask(`${name} (${role}): path of your signing key> `),
-        this.#reader,
-      );
-      const isTheirs = signersOf(this.#participants).some(
-        (person) => person.name === name && person.key === signer.key,
-      );
-      return isTheirs ? signer : fail('configuration', `the parameters name another key for ${name}`);
-    });
+    return retryOnInputError(async () =>
+      this.#openOwnKey(person.name, await this.#reader.ask(keyQuestion(person))),
+    );
+  }
+
+  /** Opens a person's key for their next signature. @returns false if they must answer again */
+  async #tryKey(name: string, path: string): Promise<boolean> {
+    try {
+      this.#signers.set(name, await this.#openOwnKey(name, path));
+      return true;
+    } catch (error) {
+      reportInputError(error);
+      return false;
+    }
+  }
+
+  async #openOwnKey(name: string, path: string): Promise<Signer> {
+    const signer = await openSigningKey(path, this.#reader);
+    const isTheirs = signersOf(this.#participants).some(
+      (person) => person.name === name && person.key === signer.key,
+    );
+    return isTheirs ? signer : fail('configuration', `the parameters name another key for ${name}`);
   }
 }
+
+const keyQuestion = ({ name, role }: Person): string => `${name} (${role}): path of your signing key> `;
 
 /** Says what is wrong and asks again, so that a typing error does not interrupt the ceremony. */
 async function retryOnInputError<T>(attempt: () => Promise<T>, tries = Infinity): Promise<T> {
@@ -204,11 +229,17 @@ async function retryOnInputError<T>(attempt: () => Promise<T>, tries = Infinity)
     try {
       return await attempt();
     } catch (error) {
-      if (left === 0 || !(error instanceof HoldfastError && RETRYABLE.has(error.code))) throw error;
-      const found = Object.entries(error.evidence).map(([name, value]) => `, ${name}: ${value}`);
-      say(`  ${error.message}${found.join('')}`);
+      if (left === 0) throw error;
+      reportInputError(error);
     }
   }
+}
+
+/** @throws the error, unless the person can try again */
+function reportInputError(error: unknown): void {
+  if (!(error instanceof HoldfastError && RETRYABLE.has(error.code))) throw error;
+  const found = Object.entries(error.evidence).map(([name, value]) => `, ${name}: ${value}`);
+  say(`  ${error.message}${found.join('')}`);
 }
 
 function read(path: string): Buffer {

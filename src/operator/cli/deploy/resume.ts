@@ -49,6 +49,8 @@ export function planResumption(
   return { parameters: after.parameters, changes };
 }
 
+/** The parameters that say who attends and how they are asked. A ceremony that an earlier release began keeps its own. */
+const PROCEDURE = ['attendance', 'checklists', 'inOneTurn'];
 const DATES = ['validFrom', 'validUntil', 'expires'];
 const isFacts = (fact: Fact | undefined): fact is Facts => typeof fact === 'object' && !Array.isArray(fact);
 
@@ -60,9 +62,7 @@ function withKeptValues(recorded: Facts, wanted: Facts): Facts {
   const entries = Object.entries(wanted).map(([key, value]) => {
     const old = recorded[key];
     const isUsedUp = key === 'pinFile' && !existsSync(String(value)) && !existsSync(String(old));
-    // Keep the recorded attendance: release 0.6 required every custodian, and a ceremony that it began continues
-    // that way.
-    if (key === 'attendance') return [key, old];
+    if (PROCEDURE.includes(key)) return [key, old];
     if (DATES.includes(key) || isUsedUp) return [key, old ?? value];
     return [key, isFacts(old) && isFacts(value) ? withKeptValues(old, value) : value];
   });

@@ -117,6 +117,8 @@ export function firstParameters(
     ),
     signing: { ...signing, keyName: keyNameOf(deployment) },
     release: { version, platform, measurement },
-    ...(root && { root, custody: { ...attended.custody, inOneTurn: true } }),
+    ...(root && { root }),
+    custody: { ...attended.custody, inOneTurn: true },
+    checklists: true,
   };
 }

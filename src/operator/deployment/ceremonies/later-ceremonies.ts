@@ -143,7 +143,7 @@ function successorOf({ ceremonies }: Context, name: string) {
   const { active: token, spare, succession } = ceremonies.tokensOf(name);
   if (spare !== undefined) return { successor: spare, succession };
   const cause = token === name ? '' : `${token} has taken over already, and `;
-  return fail('not-allowed', `${cause}${name} has no spare: "holdfast deploy spare" makes one`);
+  return fail('not-allowed', `${cause}${name} has no spare: "holdfast deploy spare ${name}" makes one`);
 }
 
 /**
@@ -196,7 +196,7 @@ export function enrolParameters(context: Context, name: string, { measurement }:
   if (ceremonies.tpmCustodyOf(ceremonies.tokensOf(name).active))
     fail(
       'not-allowed',
-      `only the old host has the PIN of ${name}: "holdfast deploy replace" activates its spare`,
+      `only the old host has the PIN of ${name}: "holdfast deploy replace ${name} --dead" activates its spare`,
     );
   const node = { name, host: hostOf(deployment, siteNamed(context, name), measurement) };
   return {
@@ -255,6 +255,7 @@ export function signParameters(context: Context, { version, platform, measuremen
     ...attended,
     custody: { ceremony, ...attended.custody },
     attendance: 'threshold',
+    checklists: true,
     keys: 'there',
     tokens: [
       {

@@ -29,6 +29,6 @@ export function remoteSignParameters(context: Context, files: readonly string[])
       });
     return [name, signature];
   });
-  const signing = { ...signParameters(context, release), attendance: undefined };
+  const signing = { ...signParameters(context, release), attendance: undefined, checklists: undefined };
   return { signing, attestations: Object.fromEntries(attestations) };
 }

@@ -120,7 +120,7 @@ test('the combined ceremony has every check of the separate fleet and root cerem
     const { root, ...fleet } = await parametersWith(changed);
     const { ceremony, network, people, custody } = fleet;
     const joint = kindOf('deployment').plan({ ...fleet, root });
-    expectAllChecksOf(kindOf('deployment').plan(fleet), joint);
+    expectAllChecksOf(kindOf('deployment').plan({ ...fleet, checklists: undefined }), joint);
     expectAllChecksOf(kindOf('operator-keys').plan({ ceremony, network, people, custody, ...root }), joint);
   });
   await fc.assert(invariant, { numRuns: 10 });

@@ -16,7 +16,11 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { collect, packRelease } from '../../../../src/node/release/archive.ts';
+import { kindOf } from '../../../../src/operator/ceremony/plans/kinds.ts';
 import { verifyTranscript } from '../../../../src/operator/ceremony/transcript/verify.ts';
+import { planResumption } from '../../../../src/operator/cli/deploy/resume.ts';
+import { load } from '../../../../src/operator/cli/deploy/steps.ts';
+import { firstParameters } from '../../../../src/operator/deployment/ceremonies/first-ceremony.ts';
 import { readDeployment } from '../../../../src/operator/deployment/file/read.ts';
 import { listenersAt, reachSites } from '../../../../src/operator/deployment/hosts/node-access.ts';
 import { utf8 } from '../../../../src/protocol/base/bytes.ts';
@@ -37,6 +41,7 @@ const operator = new Machine(join(folder, 'vault'), join(folder, 'vault'));
 const room = new Room();
 const at = (path: string) => join(operator.home, path);
 const read = (path: string) => readFileSync(at(path), 'utf8');
+let firstScreen: string;
 let file: ReturnType<typeof example>;
 
 function build(version: string, ...paths: string[]): Promise<unknown> {
@@ -61,8 +66,7 @@ beforeAll(async () => {
   for (const name of ['Ada', 'Bea'])
     keys.set(name, (await operator.type(`holdfast ceremony key --out ${name.toLowerCase()}.key`)).trim());
   file = { ...example((name) => keys.get(name)!), organisation: 'Acme', snapshots: undefined };
-  for (const site of file.sites)
-    Object.assign(site, { operator: undefined, custodians: undefined, spare: undefined });
+  for (const site of file.sites) Object.assign(site, { operator: undefined, custodians: undefined });
   file.people.custodians = ['Ada', 'Bea', 'Carl'];
   await build('1.0.0', 'release.tar');
 });
@@ -74,18 +78,38 @@ test('the operator and the observer may hold cards only with signersHoldCards, w
   const twice = { ...file, people: { ...file.people, custodians: ['Ada', 'Ada', 'Carl'] } };
   expect(() => readDeployment(save(operator.home, twice))).toThrow('Ada is also people.custodians.0');
   save(operator.home, file);
-  await operator.type('holdfast deploy ceremony', room.person);
+  firstScreen = await operator.type('holdfast deploy ceremony', room.person);
   expect(verifyTranscript(read('ceremonies/1-deployment/transcript.jsonl')).attendance).toEqual([
     'Ada is also a custodian.',
     'Bea is also a custodian.',
   ]);
 });
 
-test('signing a patch release in person takes 12 prompts, and none is for the absent custodian', async () => {
+test('the ceremony for three sites takes 41 prompts: it asks once about all tokens, and reads back every card', () => {
+  expect(room.questions).toBe(41);
+  expect(firstScreen.match(/now reads their own copy back/g)).toHaveLength(room.cards.size);
+  const questions = firstScreen.split('yes, no or exception> ');
+  for (const statement of ['the program shows SoftHSM for', 'will be able to open every share'])
+    expect(
+      questions.filter((text) => text.includes(statement)),
+      statement,
+    ).toHaveLength(1);
+  for (const token of NODES.flatMap((node) => [node, `${node}-spare-1`]))
+    expect(firstScreen).toContain(`the program shows SoftHSM for ${token},`);
+});
+
+test('signing a patch release in person takes 7 prompts, and none is for the absent custodian', async () => {
   await build('1.0.1', 'release.tar');
   room.questions = 0;
-  expect(await operator.type('holdfast deploy sign', room.person)).not.toContain('Carl (custodian)');
-  expect(room.questions).toBe(12);
+  const screen = await operator.type('holdfast deploy sign', room.person);
+  expect(screen).not.toContain('Carl (custodian)');
+  expect(room.questions).toBe(7);
+  // The observer checks the room, the program and the release before anybody types a card.
+  const [beforeCards = ''] = screen.split('Row 1> ');
+  expect(beforeCards).toMatch(/Read aloud: the digest of the program.*Read aloud: the measurement/s);
+  expect(beforeCards).toMatch(
+    /door is closed.*on no network.*words of the digest.*I built 1.0.1.*words of the measurement/s,
+  );
   expect(read('hosts/node-1/manifest.note')).toContain('1.0.1');
   expect(await operator.type('holdfast ceremony verify --dir ceremonies/2-*')).toContain(
     'Of the custodians, Ada, Bea gave their cards in the room.',
@@ -168,4 +192,43 @@ test("no command sends a node's secret to an address that may belong to another 
   ])
     expect(() => ask(...metrics), `${metrics}`).toThrow('name the one at');
   expect(await reachSites(deployment, deployment.sites.slice(0, 1))).toMatchObject([{ endpoint: undefined }]);
+});
+
+test('signing takes 5 prompts if each card is typed in one answer, which leaves one for each of three admins', async () => {
+  await build('1.0.3', 'release.tar');
+  const cards = ['Bea', 'Carl'].map((name) =>
+    room.cards
+      .get(`${name}: release`)
+      ?.match(/(?<= \d\. ).*/g)
+      ?.join(' '),
+  );
+  operator.prompts = 0;
+  await operator.type('holdfast deploy sign', (shown) =>
+    shown.endsWith('Row 1> ') ? cards.shift() : room.person(shown),
+  );
+  expect(operator.prompts).toBe(5);
+});
+
+test("the observer's last answer can still be an exception or a refusal, and takes only her own key", async () => {
+  await build('1.0.4', 'release.tar');
+  const answers = ['ada.key', 'exception', 'no'];
+  const { code, screen } = await operator.try('holdfast deploy sign', (shown) =>
+    shown.endsWith('Bea (observer): path of your signing key> ') ? answers.shift() : room.person(shown),
+  );
+  expect([code === 0, answers]).toEqual([false, []]);
+  expect(screen).toMatch(/another key for Bea.*Bea \(observer\) did not confirm/s);
+  expect(read('ceremonies/5-release-signing/transcript.jsonl')).toContain('"step":"exception"');
+  expect(read('hosts/node-1/manifest.note')).toContain('1.0.3');
+});
+
+test('a ceremony that an earlier release began without checklists is continued without them', async () => {
+  const context = await load({ file: at('holdfast.yaml') });
+  const wanted = firstParameters(context.deployment, context.release, Date.now());
+  const earlier = { ...wanted, checklists: undefined, custody: { ...wanted.custody, inOneTurn: undefined } };
+  const { parameters } = kindOf('deployment').plan(earlier);
+  const begun = { folder, plan: 'deployment', parameters, shareDigests: {}, lines: [] };
+  expect(planResumption(begun, kindOf('deployment').plan(wanted), context.deployment)).toEqual({
+    parameters,
+    changes: [],
+  });
 });
