@@ -321,7 +321,7 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
   test("a node's copy is deleted after a drill, and installing again leaves the host's token alone", async () => {
     const remove = `${indentedCommand('docs/operate/custody.md', 'holdfast deploy delete-copy')} --yes`;
     expect((await fleet.operator.try(remove)).screen).toContain('has passed no drill');
-    const [drill = ''] = commandsUnder(PAGE, '5.');
+    const [drill = ''] = commandsOf('Drill the spares');
     await fleet.operator.type(drill, fleet.room.inTurn(['Carl', 'Eve'], 'nodes'));
     expect(await fleet.operator.type(`${remove} && holdfast deploy generate`)).toContain('Deleted ');
     const token = () => fleet.host(0).type('stat -c %i /var/lib/holdfast/tokens/*/token.object');

@@ -23,6 +23,8 @@ export class ProcessFleet extends Machine {
   /** The deployment file. `save` writes it. */
   file = parse(codeBlocks('docs/operate/production.md', 'yaml')[0]!);
   log = '';
+  /** The nodes that run another release than the file names, with its measurement. */
+  readonly measurements = new Map<string, string>();
   readonly #processes = new Map<string, ChildProcess>();
 
   constructor(home: string, numbers: readonly number[]) {
@@ -105,7 +107,8 @@ export class ProcessFleet extends Machine {
     const env = {
       ...process.env,
       SOFTHSM2_CONF: this.onHost(name, 'softhsm2.conf'),
-      HOLDFAST_MEASUREMENT: JSON.parse(this.read('fleet-state.json')).measurements[0],
+      HOLDFAST_MEASUREMENT:
+        this.measurements.get(name) ?? JSON.parse(this.read('fleet-state.json')).measurements[0],
     };
     const args = ['node', part, '--config', this.onHost(name, 'node.json')];
     const child = spawn(process.execPath, [...QUICK_START, MAIN, ...args], { env });

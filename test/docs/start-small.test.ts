@@ -40,10 +40,10 @@ function whoRotates(): Person {
   };
 }
 
-test('setting up five sites and publishing them in the log takes at most 15 commands, counting those of all three admins', () => {
+test('setting up five sites and publishing them in the log takes at most 17 commands, counting those of all three admins', () => {
   const once = ['1.', '2.', '4.', '5.', 'Ask the witnesses', 'When three'].flatMap(commandsOf);
-  // Step 3 is typed by all three. Of step 6, one command is typed by two.
-  expect(once.length + 3 * commandsOf('3.').length + 1).toBeLessThanOrEqual(15);
+  // The drill takes three, because the spares stay offline. Step 3 is typed by all three. Of step 6, one command is typed by two.
+  expect(once.length + 3 * commandsOf('3.').length + 1).toBeLessThanOrEqual(17);
 });
 
 describe('a company of three', { timeout: 1_500_000 }, () => {
@@ -89,15 +89,29 @@ describe('a company of three', { timeout: 1_500_000 }, () => {
     writeFileSync(at(vault, 'holdfast.yaml'), stringify(file));
   }
 
-  /** Each admin takes their folder from the stick, and installs their machines with their own key for ssh. */
-  async function applyAsAdmins(vault: keyof typeof rooms): Promise<void> {
+  /** Runs a line in an admin's folder, with that admin's key for ssh and the program that they have unpacked. */
+  function asAdmin(admin: string, line: string, person?: Person): Promise<string> {
+    const [, setPath] = commandsOf('Get the program');
+    return operator.type(
+      `(${admins.get(admin)!.command} && ${setPath} && cd ~/${admin.toLowerCase()} && ${line})`,
+      person,
+    );
+  }
+
+  /** Runs a line in the first deployment's folder, without a network. */
+  const offline = (line: string, person?: Person) => type('vault', `unshare --net ${line}`, person);
+
+  /** Each admin takes their folder from the stick, and installs their machines. */
+  async function applyAsAdmins(vault: keyof typeof rooms, apply = commandsOf('3.')[0]!): Promise<void> {
     const { machines } = parse(read(`${vault}/holdfast.yaml`));
     for (const [admin, ssh] of admins) {
       for (const [name, machine] of Object.entries<{ admin: string; ssh: string }>(machines))
         if (machine.admin === admin) await ssh.allow(machine.ssh, hosts.get(name) ?? operator);
       const folder = admin.toLowerCase();
-      const apply = `${ssh.command} && rm -rf ~/${folder} && mv /media/stick/${folder} ~ && cd ~/${folder} && ${commandsOf('3.')[0]}`;
-      await operator.type(`(${apply})`, rooms[vault].applying(['Ada', 'Bea']));
+      await operator.type(`rm -rf ~/${folder} && mv /media/stick/${folder} ~`);
+      // The three share one machine here, so the first of them unpacks the program.
+      await operator.type(`[ -d ~/holdfast ] || (cd ~/${folder} && ${commandsOf('Get the program')[0]})`);
+      await asAdmin(admin, apply, rooms[vault].applying(['Ada', 'Bea']));
     }
   }
 
@@ -158,6 +172,11 @@ describe('a company of three', { timeout: 1_500_000 }, () => {
     await type('vault', commandsOf('2.')[0]!);
     const cards = ['Ada', 'Bea', 'Carl'].flatMap((name) => [`${name}: release`, `${name}: nodes`]);
     expect([...rooms.vault.cards.keys()]).toEqual(cards);
+    // As many as for three sites.
+    expect(rooms.vault.questions).toBe(41);
+    expect(JSON.parse(read('vault/hosts/node-5/etc/node.json')).public.origins).toEqual([
+      'https://app.example.org',
+    ]);
     expect(read('vault/ceremonies/1-deployment/transcript.jsonl')).toContain('"signersHoldCards":true');
     expect(allowsSimulated('vault')).toBe(true);
   });
@@ -166,13 +185,14 @@ describe('a company of three', { timeout: 1_500_000 }, () => {
     await applyAsAdmins('vault');
     await untilAllVote(hostsOf(SMALL), smallPorts);
     await operator.type('mkdir ~/Documents && echo "Dear Bob" >~/Documents/letter.txt');
-    for (const line of commandsOf('4.')) await type('vault', line, user());
+    for (const line of commandsOf('4.')) await asAdmin('Bea', line, user());
   });
 
-  test('step 5 drills the spares', async () => {
-    const [drill = ''] = commandsOf('5.');
-    const screen = await type('vault', drill, rooms.vault.inTurn(['Bea', 'Carl'], 'nodes'));
-    expect(screen.match(/The drill is recorded/g)).toHaveLength(SMALL.length);
+  test('step 5 drills the spares while their folder has no network', async () => {
+    const [snapshot = '', drill = '', report = ''] = commandsOf('5.');
+    await vi.waitFor(() => asAdmin('Carl', `rm -f /media/stick/*.snapshot && ${snapshot}`), PATIENT);
+    await offline(drill, rooms.vault.inTurn(['Bea', 'Carl'], 'nodes'));
+    expect((await asAdmin('Carl', report)).match(/The drill is recorded/g)).toHaveLength(SMALL.length);
   });
 
   test('step 7 moves the user to HSMs, where a rotation gives her a new key', async () => {

@@ -71,6 +71,16 @@ test('notices are retried with growing delays until the service accepts them', a
   expect(store.outbox.counts('example')).toEqual({ waiting: 0, lost: 0 });
 });
 
+test('a test of the webhook reports a refusal, and neither sends nor delays a notice', async () => {
+  const tested = delivery();
+  isDown = true;
+  expect([await tested.test(), tested.trouble]).toEqual(['it answers with status 502', undefined]);
+  isDown = false;
+  expect([await tested.test(), taken]).toEqual([undefined, []]);
+  await tested.turn(never);
+  expect(taken).toEqual([1, 2, 3, 4]);
+});
+
 test('a new notice wakes the delivery loop, which sleeps while there are none', async () => {
   const telling = startDelivery({ ...parts(), tenants: [{ name: 'example', eventsUrl: url }] });
   try {

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { createServer as createHttpsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 
@@ -10,12 +11,14 @@ export interface Ping {
   readonly body: string;
 }
 
-export async function startHealthchecks() {
+/** @param tls the key and the certificate with which it serves HTTPS */
+export async function startHealthchecks(tls?: { readonly key: string; readonly cert: string }) {
   const uuid = randomUUID();
   const pings: Ping[] = [];
   /** How many of the next pings are over the rate limit. */
   const limit = { refusals: 0 };
-  const server = createServer(async (request, response) => {
+  const server = tls ? createHttpsServer(tls) : createServer();
+  server.on('request', async (request, response) => {
     const body = await text(request);
     const { pathname } = new URL(request.url ?? '', 'http://localhost');
     const [, id, signal = 'success'] = /^\/([0-9a-f-]{36})(?:\/(start|fail|log))?$/.exec(pathname) ?? [];
@@ -26,7 +29,7 @@ export async function startHealthchecks() {
     response.end('OK');
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const origin = `http${tls ? 's' : ''}://127.0.0.1:${(server.address() as AddressInfo).port}`;
   return {
     url: `${origin}/${uuid}`,
     unknownUrl: `${origin}/${randomUUID()}`,

@@ -1,25 +1,13 @@
 /** Runs the daily snapshot, then checks the fleet, and reports both to the operator's address for alerts. */
 import { EXIT, print, say } from '#platform/output';
 import { readAuthorities, readConfiguration } from '#platform/system';
-import { fail } from '#protocol/base';
-import type { TlsEndpoint } from '../clients/node-pages.ts';
 import { ping } from '../clients/ping.ts';
 import { findProblems, type Problems } from '../doctor/daily-check.ts';
-import { readSnapshotSecret } from '../fleet-snapshots/client.ts';
 import { type JobConfig, jobConfig, shortFleetId } from '../fleet-snapshots/job/config.ts';
+import { endpointsOf, type JobSettings } from '../fleet-snapshots/job/nodes.ts';
 import { describe } from '../report.ts';
 
-type Settings = Readonly<JobConfig> & { readonly at: (path: string) => string };
 type Alerts = NonNullable<JobConfig['alerts']>;
-
-export function endpointsOf({ at, urls, caFile, secretFile }: Settings): TlsEndpoint[] {
-  const ca = caFile && readAuthorities(at(caFile), 'caFile');
-  return urls.map((url, i) => {
-    const file = typeof secretFile === 'string' ? secretFile : secretFile[i];
-    const path = at(file ?? fail('configuration', `secretFile: there is none for ${url}`));
-    return { url, ca, secret: readSnapshotSecret(path, 'secretFile') };
-  });
-}
 
 /**
  * Runs the daily job. A problem with the fleet does not fail it, because a failed job is repeated each hour, and
@@ -39,7 +27,11 @@ export async function runDaily(file: string, takeSnapshot: () => Promise<boolean
   }
 }
 
-async function checkAndReport(settings: Settings, alerts: Alerts, known: readonly string[]): Promise<void> {
+async function checkAndReport(
+  settings: JobSettings,
+  alerts: Alerts,
+  known: readonly string[],
+): Promise<void> {
   const { faults, duties } = await check(settings, alerts).catch(
     (error: unknown): Problems => ({ faults: [`check: ${describe(error)}`], duties: [] }),
   );
@@ -65,7 +57,7 @@ async function checkAndReport(settings: Settings, alerts: Alerts, known: readonl
   }
 }
 
-async function check(settings: Settings, { names, rootFile, entryFile }: Alerts): Promise<Problems> {
+async function check(settings: JobSettings, { names, rootFile, entryFile }: Alerts): Promise<Problems> {
   const { at, caFile } = settings;
   return findProblems({
     entryFile: at(entryFile),

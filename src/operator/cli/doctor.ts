@@ -54,6 +54,7 @@ It changes nothing, and exits with code 1 if it finds an error or a missed duty.
 
 Examples:
   holdfast doctor                            # holdfast.yaml: before the ceremony, and of the running fleet after it
+  holdfast doctor                            # in an admin's folder: the running fleet
   holdfast doctor /etc/holdfast/node.json    # a host, as root
   holdfast doctor profile.json --metrics node-1=http://10.0.1.5:9464/metrics`,
     );

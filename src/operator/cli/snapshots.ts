@@ -9,18 +9,17 @@ import { readCertificates, readConfiguration, readJsonLine, sync } from '#platfo
 import { printTable } from '#platform/table';
 import { fail, isoSeconds } from '#protocol/base';
 import { parseEntry } from '#protocol/fleet';
-import { whyUnusable } from '../clients/node-pages.ts';
 import { SNAPSHOT_JOB_CONFIG } from '../deployment/layout.ts';
 import { reportInstallation } from '../deployment/machines/reports.ts';
-import { type SnapshotNode, snapshotNode, unreachableNode } from '../fleet-snapshots/client.ts';
 import { type JobConfig, jobConfig, shortFleetId } from '../fleet-snapshots/job/config.ts';
+import { jobNodes } from '../fleet-snapshots/job/nodes.ts';
 import { verifiedExemptions } from '../fleet-snapshots/job/prune.ts';
 import { exemptions } from '../fleet-snapshots/job/retention.ts';
 import { type Job, runJob } from '../fleet-snapshots/job/run.ts';
 import { type OpenStorage, SnapshotStore } from '../fleet-snapshots/job/store.ts';
 import { reportToNodes } from '../fleet-snapshots/report.ts';
 import { withTemporaryFile } from '../fleet-snapshots/temporary-file.ts';
-import { endpointsOf, runDaily } from './daily-job.ts';
+import { runDaily } from './daily-job.ts';
 import { selectFleet } from './operator/select-fleet.ts';
 import { endSnapshot } from './operator/snapshot.ts';
 
@@ -86,15 +85,6 @@ async function openJob(file: string, openStorage: OpenStorage): Promise<OpenJob>
   return { ...config, at, entry, entryFleet, store, location };
 }
 
-function connect(job: OpenJob): Promise<SnapshotNode[]> {
-  return Promise.all(
-    endpointsOf(job).map(async (endpoint) => {
-      const why = await whyUnusable(endpoint);
-      return why === undefined ? snapshotNode(endpoint, endpoint.secret) : unreachableNode(endpoint.url, why);
-    }),
-  );
-}
-
 /**
  * Returns the earliest expiry among the job's CA files. A file may have several CAs during a rotation, so each file
  * counts with its latest expiry.
@@ -125,7 +115,7 @@ function requireOwnFolder({ location }: OpenJob): void {
 async function run(job: OpenJob): Promise<boolean> {
   requireOwnFolder(job);
   const authorityEndsMs = firstAuthorityEndMs(job);
-  const nodes = await connect(job);
+  const nodes = await jobNodes(job);
   const { taken, info, deleted, overdue, warnings } = await runJob(job, nodes, (why) =>
     say(`warning: ${why}`),
   );

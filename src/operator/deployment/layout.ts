@@ -26,6 +26,9 @@ export const PUBLISHER = 'publisher';
 /** If the operator runs the log: the folder with the log's keys, and the folder for its host. */
 export const LOG_KEYS = 'log-keys';
 export const LOG_HOST = 'log-host';
+/** In an admin's folder: the description of the whole fleet, for `holdfast doctor`. */
+export const FLEET_VIEW = 'fleet';
+export const FLEET_VIEW_FILE = `${FLEET_VIEW}/view.json`;
 export const ATTESTATIONS = 'attestations';
 export const REQUEST_FILE = 'request.json';
 export const OPERATOR_CONFIG = `${OPERATOR}/operator.json`;
@@ -38,7 +41,7 @@ export const SNAPSHOT_JOB = 'snapshot-job';
 export const SNAPSHOT_JOB_CONFIG = `${SNAPSHOT_JOB}/etc/snapshots.json`;
 /** The file with the restore that the witness must approve. */
 export const RESTORE_FILE = 'restore.json';
-export const APPROVE = `Send ${PROPOSALS_FILE} to the witness, who runs "holdfast witness approve".`;
+export const APPROVE = `Send ${PROPOSALS_FILE} to the witness, who runs "holdfast witness approve proposals.json".`;
 /** The socket at which custodians enter their cards when a release is signed remotely. */
 export const SIGNING_SOCKET = 'desk/custodians';
 export const RELEASE_KEYS = 'release-keys';

@@ -1,17 +1,12 @@
 /** The snapshot job's daily check of its fleet, which it reports to the operator (docs/operate/monitoring.md). */
-import { readJsonLine } from '#platform/system';
-import { parseEntry } from '#protocol/fleet';
-import type { Endpoint } from '../clients/node-pages.ts';
+import type { TlsEndpoint } from '../clients/node-pages.ts';
 import { Report } from '../report.ts';
-import { checkFleet } from './fleet.ts';
+import { checkListedFleet, type ListedFleet } from './fleet.ts';
+import { checkReleases } from './releases.ts';
+import { checkWebhooks } from './webhooks.ts';
 
-export interface CheckedFleet {
-  readonly entryFile: string;
-  /** The root.json of a logged fleet. Absent for a pinned fleet. */
-  readonly rootFile: string | undefined;
-  readonly caFile: string | undefined;
-  /** The nodes' operator routes, by name. */
-  readonly endpoints: ReadonlyMap<string, Endpoint>;
+interface CheckedFleet extends ListedFleet {
+  readonly endpoints: ReadonlyMap<string, TlsEndpoint>;
 }
 
 export interface Problems {
@@ -25,19 +20,12 @@ export interface Problems {
  * Returns a line for each thing that somebody must attend to: errors, troubles of nodes, and duties that are due.
  * Warnings about the fleet's design are left out, because the check would never pass.
  */
-export async function findProblems({
-  entryFile,
-  rootFile,
-  caFile,
-  endpoints,
-}: CheckedFleet): Promise<Problems> {
+export async function findProblems(fleet: CheckedFleet): Promise<Problems> {
+  const { endpoints } = fleet;
   const report = new Report();
-  await report.check('fleet', () => {
-    const entry = parseEntry(readJsonLine(entryFile, 'alerts.entryFile'));
-    const urls = entry.fleets.flatMap(({ nodes }) => nodes.map(({ url }) => url));
-    const pinned = rootFile === undefined ? { entryFile, caFile } : { rootFile, urls, caFile };
-    return checkFleet(report, pinned, endpoints, undefined, entry);
-  });
+  await report.check('fleet', () => checkListedFleet(report, fleet));
+  await report.check('releases', () => checkReleases(report, endpoints));
+  await report.check('webhook', () => checkWebhooks(report, endpoints));
   const findings = report.findings
     .filter(({ level, subject }) => level === 'error' || (level === 'warning' && endpoints.has(subject)))
     .map(({ subject, message, next = '' }) => `${subject}: ${message}. ${next}`.trim());

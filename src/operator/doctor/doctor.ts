@@ -1,6 +1,7 @@
 /** Detects the kind of a file from its content, and runs the checks for that kind. No check needs a PIN. */
 
 import { existsSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { type PublishedProfile, readPublishedProfile } from '#platform/deployment';
 import { readCertificates, readJson, readText } from '#platform/system';
 import { fail, propertiesOf } from '#protocol/base';
@@ -12,13 +13,18 @@ import { addressedEntry } from '../deployment/certificates/addresses.ts';
 import { formerCustodians } from '../deployment/custodians/former-custodians.ts';
 import { oldCopySteps } from '../deployment/custodians/old-copies.ts';
 import type { Deployment } from '../deployment/deployment.ts';
-import { readDeployment } from '../deployment/file/read.ts';
+import { DEPLOYMENT_FILE, readDeployment } from '../deployment/file/read.ts';
+import type { Folder } from '../deployment/fleet-lineage/lineage.ts';
 import { publisherOf } from '../deployment/fleet-lineage/links.ts';
+import { Generation } from '../deployment/generate.ts';
 import { CLIENTS, HOSTS, OPERATOR_CONFIG } from '../deployment/layout.ts';
-import { readRelease } from '../deployment/release/release.ts';
+import { expectedMachinesOf } from '../deployment/machines/fleet-view.ts';
+import { INVENTORY_FILE } from '../deployment/machines/inventory.ts';
+import { type Release, readRelease } from '../deployment/release/release.ts';
 import { requireSupportedRelease } from '../deployment/release/supported.ts';
 import { Report } from '../report.ts';
 import { checkAddresses } from './addresses.ts';
+import { checkAdminFolder } from './admin-folder.ts';
 import { checkAppliances } from './appliances.ts';
 import { checkChain } from './certificates.ts';
 import { checkChanges } from './changes.ts';
@@ -46,7 +52,7 @@ export interface DoctorOptions extends HostOptions {
   readonly metrics: ReadonlyMap<string, Endpoint>;
 }
 
-type Kind = 'deployment' | 'manifest' | 'host' | 'operator' | 'profile';
+type Kind = 'deployment' | 'admin' | 'manifest' | 'host' | 'operator' | 'profile';
 
 /**
  * The keys by which each kind of file is recognised. Any one is enough, so that a file with a misspelt key still
@@ -54,6 +60,7 @@ type Kind = 'deployment' | 'manifest' | 'host' | 'operator' | 'profile';
  */
 const KEYS: readonly (readonly [Kind, ...string[]])[] = [
   ['deployment', 'sites', 'people'],
+  ['admin', 'othersNeeded'],
   ['host', 'self', 'peers'],
   ['operator', 'stateDir', 'rootsDir'],
   ['profile', 'accounts', 'allowSimulated'],
@@ -73,10 +80,18 @@ export function kindOf(file: string): Kind {
   );
 }
 
-export async function examine(file: string, options: DoctorOptions): Promise<Report> {
+/** Returns the inventory in place of a deployment file that is missing because this is an admin's folder. */
+function orInventory(file: string): string {
+  const inventory = join(dirname(file), INVENTORY_FILE);
+  return basename(file) === DEPLOYMENT_FILE && !existsSync(file) && existsSync(inventory) ? inventory : file;
+}
+
+export async function examine(given: string, options: DoctorOptions): Promise<Report> {
+  const file = orInventory(given);
   const report = new Report();
   const checks: Readonly<Record<Kind, () => unknown>> = {
     deployment: () => checkDeployment(report, file, options),
+    admin: () => checkAdminFolder(report, file, options.metrics),
     manifest: () => checkManifest(report, readText(file)),
     host: () => checkHost(report, file, options),
     operator: () => checkOperator(report, file, options.metrics),
@@ -111,6 +126,15 @@ async function checkLogins(report: Report, deployment: Deployment, profile: Publ
   const isSigner = 'jwksUrl' in node || 'jwksFile' in node;
   if (isSigner) await checkLogin(report, deployment);
   await checkSignIn(report, profile, isSigner ? issuer : undefined);
+}
+
+function checkOwnMachines(report: Report, folder: Folder & { readonly release: Release }): Promise<boolean> {
+  const { revisions } = new Generation(folder, { isPreview: true });
+  return checkMachines(
+    report,
+    expectedMachinesOf(folder, revisions),
+    "Use the newest copy of the deployment's folder.",
+  );
 }
 
 /** Runs the checks for a deployment file. After the ceremony, it checks what the generated files describe. */
@@ -149,7 +173,7 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
   const fleets = await checkFleet(report, published, metrics, release?.measurement, entry);
   if (ceremonies && deployment.runtime === 'appliance') await checkAppliances(report, deployment, ceremonies);
   if (ceremonies && release)
-    await report.check('machines', () => checkMachines(report, { deployment, ceremonies, release }));
+    await report.check('machines', () => checkOwnMachines(report, { deployment, ceremonies, release }));
   const own = fleets.find(({ listed }) => listed.fleet.id === entry?.fleets[0]?.fleet.id);
   if (own) checkAddresses(report, deployment, own.listed);
   if (ceremonies && own)

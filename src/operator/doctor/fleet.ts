@@ -117,6 +117,29 @@ export async function checkFleet(
   return states;
 }
 
+/** A fleet as the files of the snapshot job and of an admin's folder describe it. */
+export interface ListedFleet {
+  /** The fleet's entry with today's addresses. */
+  readonly entryFile: string;
+  /** The root.json of a logged fleet. Absent for a pinned fleet. */
+  readonly rootFile: string | undefined;
+  readonly caFile: string | undefined;
+  /** The nodes' operator routes, by name. */
+  readonly endpoints: ReadonlyMap<string, Endpoint>;
+}
+
+/** Does what `checkFleet` does, without a client's profile. */
+export async function checkListedFleet(
+  report: Report,
+  { entryFile, rootFile, caFile, endpoints }: ListedFleet,
+  measurement?: string,
+): Promise<void> {
+  const entry = parseEntry(readJsonLine(entryFile, 'entryFile'));
+  const urls = entry.fleets.flatMap(({ nodes }) => nodes.map(({ url }) => url));
+  const pinned = rootFile === undefined ? { entryFile, caFile } : { rootFile, urls, caFile };
+  await checkFleet(report, pinned, endpoints, measurement, entry);
+}
+
 export function checkReadmission(report: Report, listed: EntryFleet): void {
   const active = describeReadmission(listed);
   if (active !== undefined) report.add('warning', 'readmission', active, 'End it when all sites vote again.');
@@ -164,7 +187,7 @@ function reportNode(report: Report, name: string, node: NodeState): void {
       : [problem === membership ? `its membership is ${membership}` : problem]),
   ];
   const next = [problem ?? '', ...troubles.map(troubleName)].flatMap((trouble) => remedyFor(trouble) ?? []);
-  const advice = [...new Set(next)].join(' ');
+  const advice = [...new Set(next)].join(' ').replaceAll(' NODE', ` ${name}`);
   if (ready) report.add(why.length > 0 ? 'warning' : 'ok', name, ['ready', ...why].join('; '), advice);
   else report.add('error', name, `not ready: ${why.join('; ')}`, advice);
   if (metricsFault !== undefined)

@@ -1,138 +1,107 @@
-/**
- * Compares the revision that each machine reports as installed with the deployment file. It logs in to no machine.
- */
-import { HttpClient } from '#platform/http';
-import {
-  INSTALLATION_PATH,
-  type Installation,
-  type InstallationPage,
-  installationPage,
-} from '#platform/installation';
-import { decodeText } from '#protocol/api';
+/** Compares the revision that each machine reports as installed with the expected one. It logs in to no machine. */
+import type { Installation } from '#platform/installation';
 import { DAY_MS, isoSeconds } from '#protocol/base';
-import { hostOf, isExample } from '../clients/https.ts';
-import type { Deployment } from '../deployment/deployment.ts';
-import type { Folder } from '../deployment/fleet-lineage/lineage.ts';
-import { Generation } from '../deployment/generate.ts';
-import { LOG_HOST, readAuthority } from '../deployment/layout.ts';
-import { readPartners } from '../deployment/logged/partners.ts';
-import { ownRevisions } from '../deployment/machines/inventory.ts';
-import type { Revision } from '../deployment/machines/revisions.ts';
-import type { Release } from '../deployment/release/release.ts';
-import { describe, type Report } from '../report.ts';
+import { fetchInstallation, type InstallationAnswer } from '../clients/installation.ts';
+import { LOG_HOST } from '../deployment/layout.ts';
+import type { ExpectedMachine, ExpectedMachines } from '../deployment/machines/fleet-view.ts';
+import type { Report } from '../report.ts';
 
-const ANSWER_MS = 10_000;
 /** The snapshot job and the publisher report daily. After this time, they have missed two reports. */
 const REPORT_AGE_MAX_MS = 2.5 * DAY_MS;
 
-/** A machine's installation page, or the reason why it could not be fetched. */
-type Answer = InstallationPage | string;
-
-async function ask(url: string, ca: string | undefined): Promise<Answer> {
-  if (isExample(hostOf(url))) return 'it has a name for examples';
-  await using client = new HttpClient({ tls: { ca }, timeoutMs: ANSWER_MS, proxy: true });
-  try {
-    const { status, body } = await client.read(`${url}${INSTALLATION_PATH}`);
-    return status === 200 ? decodeText(installationPage, body.toString(), 'the answer') : `status ${status}`;
-  } catch (error) {
-    return describe(error);
-  }
-}
-
-async function askNodes({ at, tls, sites }: Deployment): Promise<Map<string, Answer>> {
-  const ca = tls.caFile && readAuthority(at(tls.caFile), 'tls.caFile');
-  return new Map(await Promise.all(sites.map(async ({ name, url }) => [name, await ask(url, ca)] as const)));
-}
-
+/**
+ * Checks all machines.
+ * @param ifOutdated the advice if a machine has a revision that this folder does not know
+ * @returns whether this folder knows the revision of each machine that has reported one
+ */
 export async function checkMachines(
   report: Report,
-  folder: Folder & { readonly release: Release },
-): Promise<void> {
-  const { deployment } = folder;
-  const revisions = ownRevisions(folder, new Generation(folder, { isPreview: true }).revisions);
-  if (revisions.length === 0) return;
+  { ca, nodes, log, machines }: ExpectedMachines,
+  ifOutdated: string,
+): Promise<boolean> {
+  if (machines.length === 0) return true;
+  const answers = new Map(
+    await Promise.all(nodes.map(async ({ name, url }) => [name, await fetchInstallation(url, ca)] as const)),
+  );
+  if (log !== undefined) answers.set(LOG_HOST, await fetchInstallation(log.url, log.ca));
 
-  const nodes = await askNodes(deployment);
-  for (const revision of revisions) {
-    const { name, kind } = revision.machine;
-    if (kind === 'node') compareAnswer(report, revision, nodes.get(name) ?? '');
-    else if (kind === LOG_HOST) {
-      const { url, authority } = readPartners(deployment).witness;
-      compareAnswer(report, revision, await ask(url, authority));
-    } else {
-      // A deployment of appliances installs no other machine at its setup, so one without an ssh address may not
-      // exist yet.
-      const isOptional = deployment.runtime === 'appliance' && revision.machine.ssh === undefined;
-      compareReports(report, revision, [...nodes.values()], isOptional);
+  let isCurrent = true;
+  for (const machine of machines) {
+    const installed =
+      machine.kind === 'node' || machine.kind === LOG_HOST
+        ? ownAnswer(report, machine, answers.get(machine.name) ?? '')
+        : newestReport(
+            report,
+            machine,
+            nodes.flatMap(({ name }) => answers.get(name) ?? []),
+          );
+    if (installed === undefined) continue;
+    if (machine.revisions.includes(installed.revision)) {
+      compare(report, machine, installed);
+      continue;
     }
+    isCurrent = false;
+    const message = `it has the revision ${installed.revision}, which this folder has not generated`;
+    report.add('error', subjectOf(machine), message, ifOutdated);
   }
+  return isCurrent;
 }
 
-const subjectOf = ({ machine }: Revision): string => `files of ${machine.name}`;
+const subjectOf = ({ name }: ExpectedMachine): string => `files of ${name}`;
+const applyStep = ({ admin, name }: ExpectedMachine): string =>
+  `${admin} runs: holdfast deploy apply ${name}`;
+const installSteps = (machine: ExpectedMachine): string =>
+  machine.isWritten ? applyStep(machine) : `Run "holdfast deploy generate". Then ${applyStep(machine)}`;
 
-function compareAnswer(report: Report, revision: Revision, answer: Answer): void {
-  // Only warn: the checks of the fleet and of the log report a machine that is down.
-  if (typeof answer === 'string') report.add('warning', subjectOf(revision), `not compared: ${answer}`);
-  else compare(report, revision, answer.installed);
-}
-
-function compareReports(
+/** Returns what a machine says it has installed, or reports why that is unknown. */
+function ownAnswer(
   report: Report,
-  revision: Revision,
-  answers: readonly Answer[],
-  isOptional: boolean,
-): void {
+  machine: ExpectedMachine,
+  answer: InstallationAnswer,
+): Installation | undefined {
+  if (typeof answer === 'string') {
+    // Only warn: the checks of the fleet and of the log report a machine that is down.
+    report.add('warning', subjectOf(machine), `not compared: ${answer}`);
+    return undefined;
+  }
+  if (answer.installed === undefined)
+    report.add('error', subjectOf(machine), 'it reports no installation', installSteps(machine));
+  return answer.installed;
+}
+
+/** Returns what a machine without a port has last told the nodes, or reports why that is unknown. */
+function newestReport(
+  report: Report,
+  machine: ExpectedMachine,
+  answers: readonly InstallationAnswer[],
+): Installation | undefined {
+  const subject = subjectOf(machine);
   const pages = answers.filter((answer) => typeof answer !== 'string');
-  if (pages.length === 0) return report.add('warning', subjectOf(revision), 'not compared: no node answers');
   const newest = pages
-    .flatMap(({ reports }) => reports?.[revision.machine.kind] ?? [])
+    .flatMap(({ reports }) => reports?.[machine.kind] ?? [])
     .toSorted((a, b) => a.atMs - b.atMs)
     .at(-1);
-  if (newest === undefined) {
-    const { admin, name } = revision.machine;
-    const next = `${admin} runs: holdfast deploy apply ${name}. If it is up to date, it reports at its next daily run.`;
-    return report.add(
-      isOptional ? 'warning' : 'error',
-      subjectOf(revision),
-      'no node has a report of it',
-      next,
-    );
+  if (newest !== undefined && Date.now() - newest.atMs < REPORT_AGE_MAX_MS) return newest;
+
+  if (pages.length === 0) report.add('warning', subject, 'not compared: no node answers');
+  else if (newest === undefined) {
+    const next = `${applyStep(machine)}. If it is up to date, it reports at its next daily run.`;
+    report.add(machine.isOptional ? 'warning' : 'error', subject, 'no node has a report of it', next);
+  } else {
+    const message = `it has not reported since ${isoSeconds(newest.atMs)}`;
+    report.add('error', subject, message, 'Check that its machine and its timer run.');
   }
-  if (Date.now() - newest.atMs < REPORT_AGE_MAX_MS) return compare(report, revision, newest);
-  report.add(
-    'error',
-    subjectOf(revision),
-    `it has not reported since ${isoSeconds(newest.atMs)}`,
-    'Check that its machine and its timer run.',
-  );
+  return undefined;
 }
 
-function compare(report: Report, revision: Revision, installed: Installation | undefined): void {
-  const { id, machine, history, checksums, isWritten } = revision;
-  const subject = subjectOf(revision);
-  const install = `${machine.admin} runs: holdfast deploy apply ${machine.name}`;
-  const next = isWritten ? install : `Run "holdfast deploy generate". Then ${install}`;
-  if (installed === undefined) report.add('error', subject, 'it reports no installation', next);
-  else if (!history.revisions.includes(installed.revision))
-    report.add(
-      'error',
-      subject,
-      `it has the revision ${installed.revision}, which this folder has not generated`,
-      "Use the newest copy of the deployment's folder.",
-    );
-  else if (installed.revision !== id)
-    report.add(
-      'error',
-      subject,
-      `it has the revision ${installed.revision}, and the file describes ${id}`,
-      next,
-    );
-  else if (installed.config !== checksums.get(machine.config.generated))
-    report.add(
-      'error',
-      subject,
-      `${machine.config.installed} was edited`,
-      `Put the change into the deployment file. Then ${install} --discard-edits`,
-    );
-  else report.add('ok', subject, `revision ${id}`);
+function compare(report: Report, machine: ExpectedMachine, installed: Installation): void {
+  const subject = subjectOf(machine);
+  const expected = machine.revisions.at(-1);
+  if (installed.revision !== expected) {
+    const message = `it has the revision ${installed.revision}, and the file describes ${expected}`;
+    report.add('error', subject, message, installSteps(machine));
+  } else if (installed.config !== machine.config.checksum) {
+    const next = `Put the change into the deployment file. Then ${applyStep(machine)} --discard-edits`;
+    report.add('error', subject, `${machine.config.path} was edited`, next);
+  } else report.add('ok', subject, `revision ${expected}`);
 }

@@ -11,7 +11,10 @@ export {
   installationReports,
   isInstalling,
   REPORTING_MACHINES,
+  type ReleaseHistory,
   type ReportingMachine,
   readInstallation,
+  releaseHistory,
   reportSecret,
+  viewSecret,
 } from '../files/installation.ts';

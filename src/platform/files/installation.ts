@@ -30,11 +30,16 @@ export const installationReports = v.record(
   v.object({ ...installation.entries, atMs: v.int(0) }),
 );
 
+/** The last releases that a node has run, oldest first. */
+export const releaseHistory = v.array(v.object({ measurement: v.text(64), sinceMs: v.int(0) }));
+export type ReleaseHistory = v.Output<typeof releaseHistory>;
+
 /** The response of a node or a log server at INSTALLATION_PATH. */
 export const installationPage = v.object({
   installed: v.optional(installation),
   isInstalling: v.optional(v.boolean()),
   reports: v.optional(installationReports),
+  releases: v.optional(releaseHistory),
 });
 export type InstallationPage = v.Output<typeof installationPage>;
 
@@ -58,3 +63,7 @@ export function isInstalling(configFile: string): boolean {
  */
 export const reportSecret = (snapshotSecretDigest: string, machine: ReportingMachine): string =>
   createHmac('sha256', snapshotSecretDigest).update(`holdfast/installation/${machine}`).digest('hex');
+
+/** Derives the secret with which admins read a node's state. It allows neither snapshots nor reports. */
+export const viewSecret = (snapshotSecretDigest: string): string =>
+  createHmac('sha256', snapshotSecretDigest).update('holdfast/view').digest('hex');

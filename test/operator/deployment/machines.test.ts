@@ -95,7 +95,15 @@ test("an admin's folder has only their own machines, no spare, and each token on
     filesOn('ada')
       .filter((path) => !path.startsWith('hosts/node-1/'))
       .sort(),
-  ).toEqual(['machines.json', 'release.tar']);
+  ).toEqual([
+    ...['clients/ca.pem', 'clients/fleet-entry.json', 'clients/profile.json'],
+    ...['fleet/ca.pem', 'fleet/fleet-entry.json', 'fleet/view.json'],
+    ...['machines.json', 'release.tar'],
+  ]);
+  const secret = paper.read('snapshot.secret').trim();
+  expect(
+    filesOn('ada').filter((path) => readFileSync(join(stick, 'ada', path), 'latin1').includes(secret)),
+  ).toEqual([]);
   expect(filesOn('ada').filter((path) => path.includes('shares'))).toEqual([
     'hosts/node-1/etc/node-1.shares.json',
   ]);

@@ -278,7 +278,7 @@ const config = v.strictObject({
   ),
   snapshotSecretDigest: documented(
     v.optional(v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/, 'expected 64 lower-case hex digits'))),
-    'SHA-256 of the secret with which the snapshot commands authenticate. Without this key, the node refuses those commands.',
+    'SHA-256 of the secret with which the snapshot commands authenticate. Without this key, the node refuses those commands. With `public.operatorRoutes`, whoever knows the digest can read the metrics.',
     'take snapshots, which only the spares open, and slow this node down',
   ),
   public: publicListener,

@@ -86,6 +86,8 @@ export const snapshotApi = {
   ...snapshotOperations,
   certificateRequest,
   reportJob: { request: jobReport, reply: empty },
+  /** Posts a signed message without notices to each tenant's webhook, for the job's daily check. */
+  testWebhooks: { request: empty, reply: v.object({ refusals: v.array(v.string()) }) },
   report: {
     request: v.strictObject({ parts: v.optional(snapshotParts), receipt: v.optional(signedStatement) }),
     reply: empty,

@@ -19,6 +19,8 @@ export interface SnapshotRouteDependencies {
   readonly vault: { readonly isPartlyHealed: boolean };
   readonly spares: Pick<KnownSpares, 'statements'>;
   readonly ages: SnapshotAges;
+  /** Returns why each webhook that has refused a test notice did so. */
+  readonly testWebhooks: () => Promise<string[]>;
   readonly secretDigest: string | undefined;
 }
 
@@ -27,6 +29,7 @@ export function snapshotRoutes({
   vault,
   spares,
   ages,
+  testWebhooks,
   secretDigest,
 }: SnapshotRouteDependencies): Record<string, Page> {
   const beginSnapshot = (): Promise<unknown> => {
@@ -52,6 +55,9 @@ export function snapshotRoutes({
     ages.noteJob(report);
     return {};
   });
+  routes['/snapshot/testWebhooks'] = guarded(secretDigest, snapshotApi.testWebhooks, async () => ({
+    refusals: await testWebhooks(),
+  }));
   routes['/snapshot-job'] = { type: 'application/json', text: async () => JSON.stringify(ages.job ?? null) };
   routes['/snapshots'] = { type: 'application/json', text: async () => JSON.stringify(ages.sites) };
   return routes;

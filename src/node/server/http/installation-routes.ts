@@ -21,23 +21,26 @@ import { writeAtomically } from '#platform/system';
 import { decodeJson, decodeText } from '#protocol/api';
 import { fail, jsonText } from '#protocol/base';
 import { tryVerify } from '#protocol/statements';
+import { recordRelease } from './release-history.ts';
 
 const REPORT_BYTES_MAX = 1024;
 
 export interface InstallationRoutes {
   readonly configFile: string;
   readonly dataDir: string;
+  readonly measurement: string;
   readonly secretDigest: string | undefined;
 }
 
 export function addInstallationRoutes(
   app: Express,
-  { configFile, dataDir, secretDigest }: InstallationRoutes,
+  { configFile, dataDir, measurement, secretDigest }: InstallationRoutes,
 ): void {
   const file = join(dataDir, 'installations.json');
   const saved = existsSync(file) ? readFileSync(file, 'utf8') : '{}';
   // Ignore a damaged file. The next reports replace it.
   const reports = { ...tryVerify(() => decodeText(installationReports, saved, file)) };
+  const releases = recordRelease(dataDir, measurement);
 
   app.get(INSTALLATION_PATH, (_, response) => {
     const installed = readInstallation(configFile);
@@ -45,6 +48,7 @@ export function addInstallationRoutes(
       ...(installed && { installed }),
       isInstalling: isInstalling(configFile),
       reports,
+      releases,
     };
     response.json(page);
   });

@@ -1,23 +1,22 @@
 /**
  * Serves some pages of the metrics listener under /operator of the public one, so that the snapshot job and `doctor`
- * reach them over TLS. Every request needs the snapshot secret.
+ * reach them over TLS. Every request needs the snapshot secret, or to read the node's state the admins' view secret.
  */
 import type { Express, RequestHandler } from 'express';
+import { checksumOf, viewSecret } from '#platform/installation';
 import { type Page, textBody } from '#platform/server';
 import { OPERATOR_PATH } from '../../core/fleet-snapshots/api.ts';
 import { requireSecret } from '../fleet-snapshots/routes.ts';
+
+/** The pages that only describe the node and its fleet. The view secret is enough for them. */
+const VIEWED = ['/health', '/ready', '/metrics', '/shares', '/snapshots', '/snapshot-job'];
 
 /**
  * The pages that are served. None of them changes a record or names an account. Restores stay on the private
  * network.
  */
 const SERVED = [
-  '/health',
-  '/ready',
-  '/metrics',
-  '/shares',
-  '/snapshots',
-  '/snapshot-job',
+  ...VIEWED,
   '/snapshot/beginSnapshot',
   '/snapshot/snapshotPage',
   '/snapshot/readmission',
@@ -25,6 +24,7 @@ const SERVED = [
   '/snapshot/certificateRequest',
   '/snapshot/report',
   '/snapshot/reportJob',
+  '/snapshot/testWebhooks',
 ];
 
 /**
@@ -47,7 +47,11 @@ export function addOperatorRoutes(
   { pages, secretDigest }: OperatorRoutes,
   limit: RequestHandler,
 ): void {
+  // Compare digests, so that the time of the comparison says nothing about the secret.
+  const viewer = secretDigest && checksumOf(`Bearer ${viewSecret(secretDigest)}`);
   app.use(OPERATOR_PATH, (request, response, next) => {
+    if (VIEWED.includes(request.path) && checksumOf(request.headers.authorization ?? '') === viewer)
+      return next();
     try {
       requireSecret(request.headers, secretDigest);
     } catch (refusal) {

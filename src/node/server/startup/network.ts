@@ -200,7 +200,14 @@ export async function startNetwork(server: OpenServer) {
   const isAppliance = process.env['HOLDFAST_QUOTES'] !== undefined;
   const image = isAppliance ? measurement : undefined;
   const ages = new SnapshotAges({ image, fleet, verify, spares, names, dataDir: config.dataDir });
-  const forSnapshots = { call, vault, spares, ages, secretDigest: config.snapshotSecretDigest };
+  const forSnapshots = {
+    call,
+    vault,
+    spares,
+    ages,
+    testWebhooks: delivery.test,
+    secretDigest: config.snapshotSecretDigest,
+  };
   const pages = operatorPages(meter, node, support, config.dataDir, forSnapshots);
   const forClients = {
     ...config.public,
@@ -213,6 +220,7 @@ export async function startNetwork(server: OpenServer) {
       installation: {
         configFile: server.configFile,
         dataDir: config.dataDir,
+        measurement,
         secretDigest: config.snapshotSecretDigest,
       },
     }),

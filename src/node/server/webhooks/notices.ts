@@ -39,8 +39,15 @@ export interface Delivery {
 export interface Deliverer {
   /** Sends once. @returns the time until the next turn, in milliseconds */
   turn(stop: AbortSignal): Promise<number>;
+  /** Posts a message without notices. @returns why the service has not accepted it */
+  test(): Promise<string | undefined>;
   /** Why the service does not accept notices now. */
   readonly trouble: string | undefined;
+}
+
+interface Refusal {
+  readonly why: string;
+  readonly hasAnswered: boolean;
 }
 
 export function deliverer({ tenant, url, ca, notices, clock, logEvent }: Delivery): Deliverer {
@@ -50,24 +57,29 @@ export function deliverer({ tenant, url, ca, notices, clock, logEvent }: Deliver
   /** The first notice that waits, if the service answered it with an error. */
   let refused: { readonly number: number; readonly sinceMs: number } | undefined;
 
-  async function post(
-    { headers, body, numbers }: NoticeMessage,
-    stop: AbortSignal,
-  ): Promise<string | undefined> {
+  /** @returns undefined if the service has accepted the message */
+  async function send({ headers, body }: NoticeMessage, stop?: AbortSignal): Promise<Refusal | undefined> {
     try {
-      const signal = AbortSignal.any([stop, AbortSignal.timeout(ANSWER_MS)]);
+      const signal = AbortSignal.any([...(stop ? [stop] : []), AbortSignal.timeout(ANSWER_MS)]);
       const answer = await client.request(url, { method: 'POST', headers, body, signal });
       answer.body.resume();
       const { status } = answer;
       if (status >= 200 && status < 300) return undefined;
-      const number = numbers[0] ?? 0;
-      if (refused?.number !== number) refused = { number, sinceMs: clock() };
-      return `it answers with status ${status}`;
+      return { why: `it answers with status ${status}`, hasAnswered: true };
     } catch (error) {
-      refused = undefined;
       // If a name has several addresses, the error of all of them has a code and no message.
-      return messageOf(error) || String((error as NodeJS.ErrnoException).code);
+      return { why: messageOf(error) || String((error as NodeJS.ErrnoException).code), hasAnswered: false };
     }
+  }
+
+  /** Sends a message, and remembers since when the service refuses its first notice. */
+  async function post(message: NoticeMessage, stop: AbortSignal): Promise<string | undefined> {
+    const refusal = await send(message, stop);
+    if (refusal === undefined) return undefined;
+    const number = message.numbers[0] ?? 0;
+    if (!refusal.hasAnswered) refused = undefined;
+    else if (refused?.number !== number) refused = { number, sinceMs: clock() };
+    return refusal.why;
   }
 
   /**
@@ -85,6 +97,10 @@ export function deliverer({ tenant, url, ca, notices, clock, logEvent }: Deliver
   return {
     get trouble() {
       return trouble;
+    },
+    async test() {
+      const empty = await notices.next(tenant, 0);
+      return empty && (await send(empty))?.why;
     },
     async turn(stop) {
       // After an error the first notice goes alone: it may be the one that the service rejects.
@@ -150,6 +166,14 @@ export function startDelivery({ tenants, ...dependencies }: DeliveryOptions) {
       });
     },
     trouble: (tenant: string) => running.find((delivery) => delivery.tenant === tenant)?.delivery.trouble,
+    /** Tests each tenant's service. @returns a sentence for each that has refused */
+    test: async (): Promise<string[]> => {
+      const results = running.map(async ({ tenant, delivery }) => {
+        const why = await delivery.test();
+        return why === undefined ? [] : [`for the tenant ${tenant}, ${why}`];
+      });
+      return (await Promise.all(results)).flat();
+    },
     stop: () => Promise.all(running.map(({ loop }) => loop.stop())),
   };
 }

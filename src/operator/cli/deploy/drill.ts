@@ -1,5 +1,6 @@
 /** `holdfast deploy drill`: has the sites' spares open a snapshot, and tells the nodes (docs/operate/restore.md). */
-import { existsSync } from 'node:fs';
+import { accessSync, constants, existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { Command } from 'commander';
 import { resolveLocation, type TokenLocation } from '#hsm/config';
 import { RemoteToken, type SnapshotDrill } from '#hsm/provisioning';
@@ -59,10 +60,21 @@ async function drill(
     await requireMadeFor(folder, spares, path, given ?? 'the new snapshot');
     await withReader((reader) => {
       const cards = new CardPrompt(reader, [folder.ceremonies.folder]);
-      return forEachSite(spares, (spare) => drillSpare(folder, spare, path, cards));
+      return forEachSite(spares, (spare) => drillSpare(folder, spare, path, cards, receiptFolder(given)));
     });
   });
   if (given !== undefined) print(`Now delete ${given}, or move it away from the spares, which can open it.`);
+}
+
+/** Returns the folder for receipts: that of the snapshot, whose stick goes back to a machine with a network. */
+function receiptFolder(snapshot: string | undefined): string {
+  try {
+    const folder = dirname(snapshot ?? '.');
+    accessSync(folder, constants.W_OK);
+    return folder;
+  } catch {
+    return '.';
+  }
 }
 
 /**
@@ -91,7 +103,10 @@ function spareOf({ ceremonies }: Folder, { name }: Site): string {
     ceremonies.tokensOf(name).spare ??
     fail('missing', `${name} has no spare: "holdfast deploy spare ${name}" makes one`);
   if (ceremonies.tpmCustodyOf(spare))
-    fail('not-allowed', `${spare} is in TPM custody: use "holdfast appliance drill"`);
+    fail(
+      'not-allowed',
+      `${spare} is in TPM custody: use "holdfast appliance drill ${spare} SNAPSHOT --key KEY"`,
+    );
   return spare;
 }
 
@@ -129,7 +144,13 @@ async function requireMadeFor(
  * Drills one spare, and records the result. An abandoned drill leaves the previous result. A spare that is not
  * connected fails, because it cannot be told from a dead one, and a passed drill allows `delete-copy`.
  */
-async function drillSpare(folder: Folder, spare: Spare, path: string, cards: CardPrompt): Promise<void> {
+async function drillSpare(
+  folder: Folder,
+  spare: Spare,
+  path: string,
+  cards: CardPrompt,
+  receipts: string,
+): Promise<void> {
   const { ceremonies } = folder;
   const result = await drillToken(folder, spare, path, cards).catch((error: unknown) => {
     if (isFault(error)) saveDrill(ceremonies, spare.name, false);
@@ -138,7 +159,8 @@ async function drillSpare(folder: Folder, spare: Spare, path: string, cards: Car
   endDrill(result, path, {});
   if (provesNothing(result)) return;
   saveDrill(ceremonies, spare.name, hasPassed(result));
-  if (result.receipt !== undefined) await report(folder, spare.name, result.receipt);
+  if (result.receipt !== undefined)
+    await report(folder, result.receipt, join(receipts, `${spare.name}.receipt.json`));
 }
 
 /**
@@ -186,13 +208,13 @@ async function drillToken(
 /**
  * Sends a drill's receipt to the nodes. They may be unreachable, because a spare is often drilled in a room without
  * a network.
+ * @param file where the receipt is saved in that case
  */
-async function report({ deployment }: Folder, spare: string, receipt: string): Promise<void> {
+async function report({ deployment }: Folder, receipt: string, file: string): Promise<void> {
   try {
     await recordDrill(await siteNodes(deployment), decodeText(signedStatement, receipt, 'the receipt'));
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
-    const file = `${spare}.receipt.json`;
     writeAtomically(file, receipt);
     say(`warning: ${error.message}`);
     print(

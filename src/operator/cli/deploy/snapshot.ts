@@ -2,7 +2,9 @@
 
 import { Command, Option } from 'commander';
 import { say } from '#platform/output';
+import { readJsonLine } from '#platform/system';
 import { fail } from '#protocol/base';
+import { parseEntry } from '#protocol/fleet';
 import { CeremonyHistory } from '../../deployment/ceremonies/history.ts';
 import type { Context } from '../../deployment/ceremonies/later-ceremonies.ts';
 import type { Deployment } from '../../deployment/deployment.ts';
@@ -14,6 +16,7 @@ import { readRelease } from '../../deployment/release/release.ts';
 import { makeSnapshotSecrets, snapshotSecretsOf } from '../../deployment/snapshots/secrets.ts';
 import { recordSnapshot } from '../../deployment/snapshots/snapshots.ts';
 import type { SnapshotNode } from '../../fleet-snapshots/client.ts';
+import { type JobSettings, jobInPlaceOf, jobNodes } from '../../fleet-snapshots/job/nodes.ts';
 import { takeSnapshot } from '../../fleet-snapshots/take.ts';
 import { describe } from '../../report.ts';
 import { selectFleet } from '../operator/select-fleet.ts';
@@ -36,7 +39,11 @@ export function snapshotCommand(): Command {
   return new Command('snapshot')
     .description("save the fleet's records in a new file that only its spares open")
     .argument('<snapshot>', 'the file')
-    .option('--file <file>', 'the deployment file', DEPLOYMENT_FILE)
+    .option(
+      '--file <file>',
+      "the deployment file; the folder of the snapshot job's admin needs none",
+      DEPLOYMENT_FILE,
+    )
     .option(
       '--metrics <url...>',
       "metrics listeners, each as NODE=URL, to ask in place of the sites' own URLs",
@@ -45,7 +52,24 @@ export function snapshotCommand(): Command {
     .action(snapshot);
 }
 
+async function snapshotAsAdmin(
+  path: string,
+  job: JobSettings,
+  { metrics, without }: AccessOptions,
+): Promise<void> {
+  if (metrics || without)
+    fail(
+      'configuration',
+      "--metrics and --without need the deployment's folder. Here, a node that is down is left out by itself",
+    );
+  const entry = parseEntry(readJsonLine(job.at(job.entryFile), 'entryFile'));
+  const nodes = await jobNodes(job);
+  await endSnapshot(await takeSnapshot(entry, selectFleet(entry, job.fleet), nodes, path), nodes);
+}
+
 async function snapshot(path: string, options: AccessOptions): Promise<void> {
+  const job = jobInPlaceOf(options.file);
+  if (job !== undefined) return snapshotAsAdmin(path, job, options);
   const context = await loadForSnapshots(options);
   if (waitsForSecret(context)) return;
   const { deployment } = context;

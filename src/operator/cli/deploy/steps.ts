@@ -28,12 +28,13 @@ import { readFleetLineage } from '../../deployment/fleet-lineage/lineage.ts';
 import { withLineageLock } from '../../deployment/fleet-lineage/links.ts';
 import { requireCompatible } from '../../deployment/fleet-lineage/rules.ts';
 import { Generation, type GenerationOptions, requireSameFleet } from '../../deployment/generate.ts';
-import { SIGNING_SOCKET } from '../../deployment/layout.ts';
+import { CLIENTS, inside, SIGNING_SOCKET, within } from '../../deployment/layout.ts';
 import { writeOperatorSecrets } from '../../deployment/logged/operator-secrets.ts';
 import { firstRootOf } from '../../deployment/logged/root-ceremony.ts';
 import { fetchSignedRoots } from '../../deployment/logged/roots.ts';
 import { exportAdminFolders } from '../../deployment/machines/admin-folders.ts';
 import { markUndelivered } from '../../deployment/machines/delivered-tokens.ts';
+import { fleetViewFiles } from '../../deployment/machines/fleet-view.ts';
 import { inventoryOf } from '../../deployment/machines/inventory.ts';
 import { type Plan, showChanges, showDowntime } from '../../deployment/plan/plan.ts';
 import { noteOf, readRelease } from '../../deployment/release/release.ts';
@@ -99,12 +100,12 @@ export function writeFiles(
     showChanges(generation.plan);
     await certifyHosts(deployment);
     for (const token of options.resendsTokens ?? []) markUndelivered(deployment, token);
-    if (exportTo !== undefined)
-      exportAdminFolders(
-        deployment,
-        inventoryOf({ deployment, ceremonies, release }, generation.revisions),
-        exportTo,
-      );
+    if (exportTo !== undefined) {
+      const folder = { deployment, ceremonies, release };
+      const { revisions, files } = generation;
+      const common = { ...within(CLIENTS, inside(CLIENTS, files)), ...fleetViewFiles(folder, revisions) };
+      exportAdminFolders(deployment, inventoryOf(folder, revisions), common, exportTo);
+    }
     generation.finish();
     return { ceremonies, plan: generation.plan };
   });

@@ -2,13 +2,20 @@
  * `holdfast operator shares`: reports how many backups a fleet that lost nodes can still open. One of its
  * nodes counts them (monitoring/share-counts.ts).
  */
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { print, printJson } from '#platform/output';
+import { readConfiguration } from '#platform/system';
 import { printTable } from '#platform/table';
 import { fail, HoldfastError, REMEDIES } from '#protocol/base';
 import { renameMembers } from '#protocol/schema';
+import type { Endpoint } from '../../clients/node-pages.ts';
 import { type Counts, fetchCounts } from '../../clients/shares.ts';
+import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/file/read.ts';
+import { reachSites } from '../../deployment/hosts/node-access.ts';
+import { FLEET_VIEW_FILE } from '../../deployment/layout.ts';
+import { fleetViewSchema, viewEndpointsOf } from '../../deployment/machines/fleet-view.ts';
 import { requireLayout } from '../../local/layout.ts';
 import { folderOption } from '../dev/options.ts';
 
@@ -35,6 +42,20 @@ function localListeners(folder: string): string[] {
   }
 }
 
+/** Returns the nodes of the deployment's folder or admin's folder in which the command runs, if it is one. */
+async function nodesOfThisFolder(): Promise<Endpoint[] | undefined> {
+  if (existsSync(DEPLOYMENT_FILE))
+    return (await reachSites(readDeployment(DEPLOYMENT_FILE))).flatMap(({ endpoint }) => endpoint ?? []);
+  if (!existsSync(FLEET_VIEW_FILE)) return undefined;
+  return [...viewEndpointsOf(readConfiguration(FLEET_VIEW_FILE, fleetViewSchema).value).values()];
+}
+
+async function endpointsFor({ dir, metrics }: Options, hasDir: boolean): Promise<Endpoint[]> {
+  if (metrics !== undefined) return [metrics];
+  const own = hasDir ? undefined : await nodesOfThisFolder();
+  return own ?? localListeners(resolve(dir));
+}
+
 export function shares(): Command {
   return new Command('shares')
     .description(
@@ -43,13 +64,14 @@ export function shares(): Command {
     .addOption(folderOption())
     .option(
       '--metrics <url>',
-      "the metrics listener of any node, if it is not this machine's development fleet: http://127.0.0.1:9464",
+      "the metrics listener of any node, such as http://127.0.0.1:9464 (default: the fleet of this deployment's or admin's folder, or else the development fleet)",
     )
     .option('--json', 'print JSON')
-    .action(async ({ dir, metrics, json }: Options) => {
-      const listeners = metrics === undefined ? localListeners(resolve(dir)) : [metrics];
-      const counted = await fetchCounts(listeners.map((url) => new URL('/shares', url).href));
-      if (json) printJson(renameMembers({ unreachable: 'silent' }, counted));
+    .action(async (options: Options, self: Command) => {
+      const counted = await fetchCounts(
+        await endpointsFor(options, self.getOptionValueSource('dir') === 'cli'),
+      );
+      if (options.json) printJson(renameMembers({ unreachable: 'silent' }, counted));
       else {
         show(counted);
         if (counted.spares) showSpares(counted.spares);

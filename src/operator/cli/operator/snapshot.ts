@@ -12,6 +12,7 @@ import { siteNodes } from '../../deployment/hosts/node-access.ts';
 import { SNAPSHOT_SECRET } from '../../deployment/layout.ts';
 import { type NodeAccess, type SnapshotNode, snapshotNodes } from '../../fleet-snapshots/client.ts';
 import { scanSnapshot } from '../../fleet-snapshots/file.ts';
+import { jobInPlaceOf, jobNodes } from '../../fleet-snapshots/job/nodes.ts';
 import { keysLeftBehind } from '../../fleet-snapshots/left-behind.ts';
 import { pinnedEntryFor, planRestore, proposalOf, type RestorePlan } from '../../fleet-snapshots/proposal.ts';
 import { reportToNodes } from '../../fleet-snapshots/report.ts';
@@ -62,18 +63,28 @@ interface ReportOptions {
 function reportDrill(): Command {
   return new Command('report-drill')
     .description('tell the nodes that a spare has passed a drill, for doctor and the alerts')
-    .argument('<receipt>', 'from a drill with --receipt')
+    .argument('<receipt...>', 'the files from a drill without a network, or with --receipt')
     .addOption(
-      new Option('--file <file>', 'the deployment file').default(DEPLOYMENT_FILE).conflicts('metrics'),
+      new Option('--file <file>', "the deployment file; the folder of the snapshot job's admin needs none")
+        .default(DEPLOYMENT_FILE)
+        .conflicts('metrics'),
     )
     .option('--metrics <url...>', 'without a deployment file: the metrics listeners of all nodes that run')
     .option('--secret-file <file>', `with --metrics: ${SECRET_HELP}`, SNAPSHOT_SECRET)
     .addHelpText('after', '\nExample:\n  holdfast operator report-drill receipt.json')
-    .action(async (path: string, { file, metrics, secretFile }: ReportOptions) => {
-      const receipt = decodeText(signedStatement, readJsonLine(path, 'the receipt'), path);
-      const nodes = metrics ? snapshotNodes({ metrics, secretFile }) : await siteNodes(readDeployment(file));
-      await recordDrill(nodes, receipt);
+    .action(async (paths: string[], options: ReportOptions) => {
+      const receipts = paths.map((path) =>
+        decodeText(signedStatement, readJsonLine(path, 'the receipt'), path),
+      );
+      const nodes = await nodesForReport(options);
+      for (const receipt of receipts) await recordDrill(nodes, receipt);
     });
+}
+
+async function nodesForReport({ file, metrics, secretFile }: ReportOptions): Promise<SnapshotNode[]> {
+  if (metrics) return snapshotNodes({ metrics, secretFile });
+  const job = jobInPlaceOf(file);
+  return job === undefined ? siteNodes(readDeployment(file)) : jobNodes(job);
 }
 
 /**

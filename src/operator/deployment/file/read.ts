@@ -1,10 +1,12 @@
 /** Reads and validates the deployment file. An error lists all problems, each with its line. */
-import { dirname, relative, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { dirname, join, relative, resolve } from 'node:path';
 import { adviceFor, findOldKeys, readText } from '#platform/system';
 import { fail } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { FILL_IN } from '../../ceremony/plans/parameters.ts';
 import { type Deployment, deploymentOf } from '../deployment.ts';
+import { FLEET_VIEW_FILE } from '../layout.ts';
 import { DeploymentDocument } from './document.ts';
 import { OLD_DEPLOYMENT_KEYS } from './old-keys.ts';
 import { placeholdersIn, unfilledIn } from './placeholders.ts';
@@ -22,6 +24,11 @@ const IS_PLACEHOLDER =
  * @throws `configuration` naming the file, and the line and key of each problem
  */
 export function readDeployment(file: string): Deployment {
+  if (!existsSync(file) && existsSync(join(dirname(file), FLEET_VIEW_FILE)))
+    fail(
+      'configuration',
+      `this is an admin's folder, which has no ${DEPLOYMENT_FILE}. The operator runs this command in the deployment's folder`,
+    );
   const text = readText(file);
   if (text.length > CHARACTERS_MAX)
     fail(

@@ -5,24 +5,30 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { print, say } from '#platform/output';
-import { sync } from '#platform/system';
+import { sync, writeAtomically } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';
 import type { Deployment } from '../deployment.ts';
-import { fileNameOf } from '../layout.ts';
+import { type Files, fileNameOf } from '../layout.ts';
 import { filesIn, RELEASE_FILE } from './checksums.ts';
 import { deliveredTokens, isTokenFile, markDelivered } from './delivered-tokens.ts';
 import { INVENTORY_FILE, type Inventory, type Target } from './inventory.ts';
 
 /**
  * Writes the folders into `destination`, replacing those of an earlier run.
+ * @param common the text files that every admin gets
  * @throws as `requireReplaceable`, before anything is written
  */
-export function exportAdminFolders(deployment: Deployment, inventory: Inventory, destination: string): void {
+export function exportAdminFolders(
+  deployment: Deployment,
+  inventory: Inventory,
+  common: Files,
+  destination: string,
+): void {
   const byAdmin = Map.groupBy(inventory.machines, ({ admin }) => join(destination, fileNameOf(admin)));
   for (const [folder, machines] of byAdmin) requireReplaceable(deployment, machines, folder);
 
   for (const [folder, machines] of byAdmin) {
-    const tokens = writeAdminFolder(deployment, { ...inventory, machines }, folder);
+    const tokens = writeAdminFolder(deployment, { ...inventory, machines }, common, folder);
     for (const token of tokens) markDelivered(deployment, token);
     const names = machines.map(({ name }) => name).join(', ');
     const withTokens = tokens.length > 0 ? ` Only this export has the tokens ${tokens.join(', ')}.` : '';
@@ -58,7 +64,12 @@ function requireReplaceable(deployment: Deployment, machines: readonly Target[],
 }
 
 /** Writes one admin's folder. @returns the names of the tokens whose files it contains */
-function writeAdminFolder(deployment: Deployment, inventory: Inventory, folder: string): string[] {
+function writeAdminFolder(
+  deployment: Deployment,
+  inventory: Inventory,
+  common: Files,
+  folder: string,
+): string[] {
   const temporary = `${folder}.incomplete`;
   rmSync(temporary, { recursive: true, force: true });
   mkdirSync(temporary, { recursive: true, mode: 0o700 });
@@ -85,6 +96,8 @@ function writeAdminFolder(deployment: Deployment, inventory: Inventory, folder: 
     }
     return exported;
   });
+  for (const [path, text] of Object.entries(common))
+    writeAtomically(join(temporary, path), String(text), { isPublic: true });
   writeFileSync(join(temporary, INVENTORY_FILE), jsonText({ ...inventory, machines }), { flush: true });
 
   // Rename the old folder before removing it. A half-removed one might lack the inventory, and the next run would

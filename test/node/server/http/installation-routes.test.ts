@@ -21,11 +21,12 @@ function newHost(): string {
   return folder;
 }
 
-async function serve(folder: string) {
+async function serve(folder: string, measurement = 'first') {
   const app = express();
   addInstallationRoutes(app, {
     configFile: join(folder, 'node.json'),
     dataDir: folder,
+    measurement,
     secretDigest: DIGEST,
   });
   app.use(errorHandler({ info: silent, warn: silent, error: silent }));
@@ -46,7 +47,7 @@ async function serve(folder: string) {
 test('a node shows its revision only once an installer has finished', async () => {
   const folder = newHost();
   const { page } = await serve(folder);
-  expect(await page()).toEqual({ isInstalling: false, reports: {} });
+  expect(await page()).toEqual({ isInstalling: false, reports: {}, releases: expect.any(Array) });
   writeFileSync(join(folder, 'revision'), '2-b\n');
   expect(await page()).toMatchObject({ installed: REPORT });
 });
@@ -75,4 +76,15 @@ test("a node accepts another machine's installation report only with that machin
   expect(await report('publisher', reportSecret(DIGEST, 'publisher'))).toBe(200);
   const { reports } = await (await serve(folder)).page();
   expect(reports).toEqual({ publisher: { ...REPORT, atMs: expect.any(Number) } });
+});
+
+test('a node shows since when it runs its release, which a restart does not change', async () => {
+  const folder = newHost();
+  const releasesAfterStart = async (measurement: string) =>
+    (await (await serve(folder, measurement)).page()).releases;
+  writeFileSync(join(folder, 'releases.json'), '[{"measure');
+  const first = await releasesAfterStart('first');
+  expect(first).toEqual([{ measurement: 'first', sinceMs: expect.closeTo(Date.now(), -5) }]);
+  expect(await releasesAfterStart('first')).toEqual(first);
+  expect(await releasesAfterStart('second')).toMatchObject([...first, { measurement: 'second' }]);
 });
