@@ -75,7 +75,7 @@ groups:
           severity: ticket
         annotations:
           summary: 'The certificates of your own authority are refused within 180 days. See "A certificate authority ends".'
-          description: 'Add the next authority to the "caFile", and to every copy of it.'
+          description: 'Add the next authority to the "caFile" that the deployment file names, run "holdfast deploy generate" and "holdfast deploy apply", and give users the folder "clients".'
       # Only nodes of a fleet with a transparency log report the next five.
       - alert: HoldfastNewEntry
         # A thief of both publishing keys needs no timer of yours, and yours takes over the thief's entry. Only a person can tell.
@@ -84,21 +84,21 @@ groups:
           severity: page
         annotations:
           summary: The nodes serve a new fleet entry. If you did not publish it, your publishing keys are stolen.
-          description: 'If it is yours, silence this for a day. Otherwise read it with "holdfast log audit", and make new publishing keys (docs/operate/disaster-recovery.md).'
+          description: 'If it is yours, silence this for a day. Otherwise read it with "holdfast log audit --log URL --root root.json", and make new publishing keys (docs/operate/disaster-recovery.md).'
       - alert: HoldfastCosignaturesEnd
         expr: count(count by (instance) ((holdfast_bundle_fresh_until_timestamp_seconds and holdfast_entry_ends_timestamp_seconds) - time() < 12 * 86400)) >= count(count by (instance) (holdfast_entry_ends_timestamp_seconds)) / 2
         labels:
           severity: ticket
         annotations:
           summary: 'The cosignatures were not renewed for two days, and registrations stop within 12. See "`bundle-old`".'
-          description: 'Run "holdfast operator refresh". A timer should do that every day.'
+          description: 'On the publisher, run "systemctl start holdfast-refresh", which a timer should do every day. Without a publisher, run "holdfast operator refresh --config operator.json".'
       - alert: HoldfastRegistrationsEnd
         expr: count(count by (instance) ((holdfast_bundle_fresh_until_timestamp_seconds and holdfast_entry_ends_timestamp_seconds) - time() < 7 * 86400)) >= count(count by (instance) (holdfast_entry_ends_timestamp_seconds)) / 2
         labels:
           severity: page
         annotations:
           summary: 'Registrations stop within 7 days, or have stopped. See "`bundle-old`".'
-          description: 'Run "holdfast operator refresh". A timer should do that every day.'
+          description: 'On the publisher, run "systemctl start holdfast-refresh", which a timer should do every day. Without a publisher, run "holdfast operator refresh --config operator.json".'
       - alert: HoldfastEntryEnds
         expr: count(count by (instance) (holdfast_entry_ends_timestamp_seconds - time() < 60 * 86400)) >= count(count by (instance) (holdfast_entry_ends_timestamp_seconds)) / 2
         labels:
@@ -156,7 +156,7 @@ groups:
           severity: ticket
         annotations:
           summary: 'The token of {{ $labels.instance }} takes no new accounts. See "`token-full`".'
-          description: 'The operator must move the counters of the node to its disk ("countersDir"), or free space on that disk if they are there already. Existing accounts keep working.'
+          description: 'The operator must move the counters of the node to its disk ("node.countersDir" in the deployment file), or free space on that disk if they are there already. Existing accounts keep working.'
       - alert: HoldfastStoreAway
         expr: holdfast_store_answers == 0
         for: 1m
@@ -172,7 +172,7 @@ groups:
           severity: ticket
         annotations:
           summary: '{{ $labels.instance }} hears nothing of node {{ $labels.node }}. See "`peer-unreachable`".'
-          description: 'Check the other node. If it is healthy, check its address in "peers", the firewall, and both clocks.'
+          description: 'Check the other node. If it is healthy, check its "peer" in the deployment file, the firewall, and both clocks.'
       - alert: HoldfastClockDiffers
         expr: abs(holdfast_peer_clock_ahead_seconds) > 5
         for: 10m
@@ -219,7 +219,7 @@ groups:
           severity: ticket
         annotations:
           summary: '{{ $labels.instance }} refuses people for lack of capacity. See "The fleet is overloaded".'
-          description: 'Have the app prompt fewer users at a time. If the processors are idle, raise "tokenSessions" to what "holdfast token check" advises.'
+          description: 'Have the app prompt fewer users at a time. If the processors are idle, raise "node.tokenSessions" in the deployment file to what "holdfast token check" advises.'
       # Nodes report the following only in a fleet that has a spare.
       - alert: HoldfastKeysAtRisk
         expr: count(count by (instance) (holdfast_backup_keys_at_risk > 0)) >= count(count by (instance) (holdfast_backup_keys_at_risk)) / 2
@@ -252,7 +252,7 @@ groups:
           severity: ticket
         annotations:
           summary: 'If most tokens die together, recent keys are gone. See "The last snapshot is old".'
-          description: 'Read the log of the snapshot job, or install the folder "snapshot-job". Meanwhile run "holdfast deploy snapshot".'
+          description: 'Read the log of the snapshot job, or install it: "holdfast deploy apply snapshot-job". Meanwhile run "holdfast deploy snapshot today.snapshot".'
       - alert: HoldfastSnapshotOverdue
         expr: max(holdfast_snapshots_overdue) > 0
         labels:
@@ -268,4 +268,4 @@ groups:
           severity: ticket
         annotations:
           summary: 'The spare of {{ $labels.node }} may be dead, or have missed an upgrade. See "A drill is due".'
-          description: 'Run "holdfast deploy drill", or in TPM custody "holdfast appliance drill". If the spare is dead, run "holdfast deploy spare SITE --replace SPARE".'
+          description: 'Run "holdfast deploy drill", or in TPM custody "holdfast appliance drill SPARE SNAPSHOT --key KEY". If the spare is dead, run "holdfast deploy spare SITE --replace SPARE".'

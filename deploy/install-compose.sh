@@ -92,7 +92,7 @@ up $(docker compose config --services)
 # The container that renewed the certificate by ACME.
 has_acme || docker compose up -d --no-recreate --remove-orphans
 if [ -n "$pin_volume" ] && ! stores_pin; then
-  echo "warning: the core revokes its stored PIN, but copies of this disk stay valid. \"holdfast deploy custody\" changes the PIN. You can remove the volume $pin_volume." >&2
+  echo "warning: the core revokes its stored PIN, but copies of this disk stay valid. \"holdfast deploy custody ROLE\" changes the PIN. You can remove the volume $pin_volume." >&2
 fi
 finish_revision
 wait_until_ready .was-ready

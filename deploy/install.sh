@@ -150,7 +150,7 @@ echo "$token_name" | write_record token
 if [ "$store_pin" = never ] && [ -f $units/holdfast-pin.socket ]; then
   systemctl disable --now holdfast-pin.socket
   rm -rf $state-pin $etc/pin-store.sh $units/holdfast-pin@.service $units/holdfast-pin.socket
-  echo 'warning: the stored PIN is deleted, but copies of this disk stay valid. "holdfast deploy custody" changes the PIN.' >&2
+  echo 'warning: the stored PIN is deleted, but copies of this disk stay valid. "holdfast deploy custody ROLE" changes the PIN.' >&2
 fi
 
 systemctl daemon-reload

@@ -166,7 +166,7 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
     const [spare = ''] = commandsUnder(PAGE, 'After a restore');
     for (const site of SITES) await fleet.typeAt(site, [`${spare} ${fleet.softHsmOption(site)}`]);
     await fleet.installAll();
-    expect(await doctor()).toContain('next: Run "holdfast deploy snapshot"');
+    expect(await doctor()).toContain('next: Run "holdfast deploy snapshot today.snapshot"');
     await takeSnapshot();
   });
 

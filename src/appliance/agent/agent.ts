@@ -177,7 +177,8 @@ export class Agent {
 
   get settings(): Settings {
     return (
-      this.#settings ?? fail('missing', 'this appliance has no settings yet: holdfast appliance install')
+      this.#settings ??
+      fail('missing', 'this appliance has no settings yet: holdfast appliance install NODE --key KEY')
     );
   }
 
@@ -294,7 +295,7 @@ export class Agent {
   /** @throws `not-allowed` */
   #permitted(settings: Settings): Settings {
     if (settings.custody?.isSpare)
-      fail('not-allowed', 'a spare gets settings when it takes over: holdfast deploy replace');
+      fail('not-allowed', 'a spare gets settings when it takes over: holdfast deploy replace NODE --dead');
     if (this.#custody.state) this.#custody.check(serving(settings));
     return settings;
   }
@@ -355,8 +356,9 @@ export class Agent {
     }
     this.#machine.apply(settings, state?.slot.storage);
     const held = this.#held;
-    if (this.statement.state === 'lost') return log('nothing opens the token: holdfast appliance status');
-    if (held === undefined) return log('waiting for custodians: holdfast custodian give --node');
+    if (this.statement.state === 'lost')
+      return log('nothing opens the token: holdfast appliance status NODE');
+    if (held === undefined) return log('waiting for custodians: holdfast custodian give --node NODE');
     this.#machine.startNode(held.pin, (event) => {
       this.#inTurn(() => this.#handle(event, held, isNew)).catch((error: Error) => log(error.message));
     });

@@ -32,13 +32,13 @@ export const REFUSALS = {
   beforeListing: 'a checkpoint is from before the change was listed',
   otherHistory: 'a checkpoint is of another history than the head',
   witnessWait:
-    'by the witness\'s clock, the change has not waited long enough in the log: later, run "holdfast operator refresh"',
+    'by the witness\'s clock, the change has not waited long enough in the log: later, run "holdfast operator refresh --config operator.json"',
   cosignerWait:
-    'by the clocks of the sealed cosigners, the change has not waited long enough in the log: later, run "holdfast operator refresh"',
+    'by the clocks of the sealed cosigners, the change has not waited long enough in the log: later, run "holdfast operator refresh --config operator.json"',
   formerImage: 'this host has left that image, and never returns to it',
   notAdmitted: 'this image has not waited in the log',
   staleAdmission: 'the image passed the gate too long ago: run the command again',
-  firmwareUpdate: 'a firmware update of this host is unfinished: holdfast appliance firmware',
+  firmwareUpdate: 'a firmware update of this host is unfinished: holdfast appliance firmware TOKEN --key KEY',
   firmwareNotAdmitted: 'this firmware has not waited in the log',
   otherFirmware: 'this host does not run that firmware',
   staleChallenge: "the challenge of the spare's TPM has expired: run the command again",

@@ -109,7 +109,7 @@ export const fixedPolicyOf = (state: CustodyState): FixedPolicy => boundOf(state
 
 /** @throws `not-allowed` */
 export const policyOf = ({ policy }: CustodyState): CustodyPolicy =>
-  policy ?? fail('not-allowed', 'this token has no sealed policy yet: holdfast appliance policy');
+  policy ?? fail('not-allowed', 'this token has no sealed policy yet: holdfast appliance policy --key KEY');
 
 const POINT_BYTES = 33;
 

@@ -45,7 +45,7 @@ function change(name: string, options: ChangeOptions, show?: (code: string) => v
 
 function describe({ names, needed, waitSeconds, ofEarlierKey }: Contacts): string {
   if (ofEarlierKey)
-    return 'Your recovery contacts open an earlier backup key. Name them again: holdfast contact add';
+    return 'Your recovery contacts open an earlier backup key. Name them again: holdfast contact add NAME';
   if (names.length === 0) return 'You have no recovery contacts.';
   return `Recovery contacts: ${plainLine(names.join(', '))}. ${needed} must help, and a recovery waits ${describeSeconds(waitSeconds)}.`;
 }

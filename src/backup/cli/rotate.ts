@@ -38,7 +38,7 @@ const RESUMED = `This only finished an earlier rotation, and made no further key
 If you have lost another device since then, run holdfast rotate again, with yet another passcode.`;
 const AFTER = `Whoever has the lost device can still read the backups made so far.
 On each of your other devices, run: holdfast key --adopt
-Repositories of restic and the like keep their old passwords until you change them: holdfast exec --earlier 1`;
+Repositories of restic and the like keep their old passwords until you change them: holdfast exec --earlier 1 PROGRAM`;
 const OUTDATED_SHEET =
   'If you have printed your key, that sheet is out of date: it opens no later backup. Print a new one: holdfast key --digits';
 

@@ -61,7 +61,8 @@ function describeBackup(
   const line = `Last backup of ${plainPath(folder)} to ${plainPath(target)}: ${describeSeconds(since(atMs))} ago.`;
   if (scheduled && since(Math.max(atMs, scheduled.sinceMs)) >= 2 * EVERY_SECONDS[scheduled.every])
     return `${line} IT SHOULD RUN ${scheduled.every}, AND DOES NOT. To see why: ${scheduled.messages}`;
-  if (since(atMs) >= OLD_SECONDS) return `${line} THIS IS OLD. Next: holdfast backup, or holdfast schedule.`;
+  if (since(atMs) >= OLD_SECONDS)
+    return `${line} THIS IS OLD. Next: holdfast backup FOLDER --to TARGET, or holdfast schedule FOLDER --to TARGET.`;
   return since(checkedMs) < UNCHECKED_SECONDS
     ? line
     : `${line} Check that you can open it: holdfast check ${plainPath(target)}`;

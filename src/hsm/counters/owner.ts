@@ -91,6 +91,7 @@ export function checkOwner(storage: TokenStorage, owner: Stored): void {
 export function requireReadable(found: readonly Found[]): void {
   const cause = found.find(({ unreadable }) => unreadable !== undefined)?.unreadable;
   if (cause === undefined) return;
-  const advice = 'If the HSM is healthy and this lasts, have the node heal: holdfast node start --heal';
+  const advice =
+    'If the HSM is healthy and this lasts, have the node heal: holdfast node start --heal --config CONFIG';
   fail('token-unavailable', `an object with counters cannot be read. ${advice}`, answerOf(cause), cause);
 }

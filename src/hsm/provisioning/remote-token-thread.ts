@@ -112,7 +112,10 @@ const reportCalls: (made: readonly string[]) => void = serve(parentSocket(), api
 
 async function drill(slot: CreationSlot, pin: Pin, file: string): Promise<Facts> {
   if (!existsSync(file))
-    fail('missing', `there is no ${file}: make it with "holdfast node export-copies" at another node`);
+    fail(
+      'missing',
+      `there is no ${file}: make it with "holdfast node export-copies --config /etc/holdfast/node.json --out FILE" at another node`,
+    );
   // Stream the lines, because the file can be larger than the longest possible string.
   async function* lines() {
     yield* createInterface({ input: createReadStream(file) });

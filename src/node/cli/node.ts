@@ -71,7 +71,9 @@ export function nodeCommands(): Command {
       const config = readConfig(options.config);
       const name = options.site ?? config.self;
       const shares = await exportCopies(config, name, options.out);
-      say(`exported ${shares} shares of ${name}. Next, at its spare: holdfast token drill ${options.out}`);
+      say(
+        `exported ${shares} shares of ${name}. Next, at its spare: holdfast token drill ${options.out} --module MODULE --label SPARE`,
+      );
     });
   return group.addHelpText(
     'after',

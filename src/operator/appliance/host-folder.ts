@@ -123,7 +123,7 @@ export function describeStatus(
     unconfigured:
       custody && settings.custody?.isSpare
         ? 'has its spare on this host'
-        : 'has no settings: holdfast appliance install',
+        : 'has no settings: holdfast appliance install NODE --key KEY',
     lost: 'cannot open its token',
     custodians: `waits for custodians${needed > 0 ? `: ${given.length} of ${needed} have come` : ''}`,
     starting: 'has its PIN, and starts',

@@ -6,7 +6,7 @@ import { keyObjectOf } from '../signer.ts';
 /** Whose PIN a host's TPM keeps: the active token's, the spare's, or none, because custodians have it (`cards`). */
 export type HostRole = 'token' | 'spare' | 'cards';
 
-const REPLACE = 'If that cannot be done, let the spare take over: "holdfast deploy replace --dead".';
+const REPLACE = 'If that cannot be done, let the spare take over: "holdfast deploy replace NODE --dead".';
 const SPARE_LOST =
   'If that cannot be done, the site has lost its spare: "holdfast deploy spare SITE --replace SPARE" makes another.';
 /** The causes of failure that may be temporary, and so are no reason to abandon a host. */
@@ -20,11 +20,11 @@ const REMEDIES: Readonly<Record<Cause, string>> = {
   'device-error':
     'Keep the disk as it is: the host tries again every 15 minutes. If the error stays, switch it off and on, and check its disk and TPM.',
   'token-disk':
-    'If a restart does not help, run "holdfast appliance restart --repair token". That costs a counter reset.',
+    'If a restart does not help, run "holdfast appliance restart NODE --repair token --key KEY". That costs a counter reset.',
 };
 /** The advice if the cause has no remedy of its own. */
 const ANY_CAUSE = 'Bring back the newest disk and the old firmware.';
-const READMIT = '"holdfast appliance readmit" asks the witness for one more start.';
+const READMIT = '"holdfast appliance readmit --key KEY" asks the witness for one more start.';
 
 export interface HostTrouble {
   readonly level: 'warning' | 'error';
@@ -55,7 +55,7 @@ export function troublesOf(
     ];
   if (problem?.cause === 'other-firmware') {
     const next =
-      'If that change is wanted, run "holdfast deploy enrol", and call the custodians. Otherwise undo it.';
+      'If that change is wanted, run "holdfast deploy enrol NODE", and call the custodians. Otherwise undo it.';
     return [{ level: 'error', message: `its sealed PIN does not open${why}`, next }];
   }
   const updating: HostTrouble = {

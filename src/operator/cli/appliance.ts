@@ -93,7 +93,9 @@ export function applianceCommands(): Command {
   );
   group
     .command('status')
-    .description('show what a host says that it runs; "holdfast verify --live" checks it')
+    .description(
+      'show what a host says that it runs; "holdfast verify URL --root root.json --live" checks it',
+    )
     .argument('<node>', "the node's name, or the address of its agent")
     .option('--hosts <folder>', 'what "holdfast deploy" wrote', HOSTS)
     .option('--json', 'print JSON')

@@ -108,7 +108,7 @@ function drill(): Command {
     .description(
       "prove that a spare token opens its site's shares; it evaluates no guess and changes nothing",
     )
-    .argument('<file>', 'from "holdfast operator snapshot" or "holdfast node export-copies"')
+    .argument('<file>', 'from "holdfast operator snapshot", or from "holdfast node export-copies"')
     .requiredOption('--module <path>', 'the PKCS#11 module of the spare')
     .option('--init-string <text>', 'initialisation string, if the module needs one')
     .option('--label <label>', 'select the token by its label')

@@ -66,7 +66,7 @@ async function checkSite(
   if (spareStatus)
     checkHost(report, deployment, spareSubject, spareStatus, 'spare', spareHeld.published.sealingKey);
   if (own === undefined) return;
-  const upgrade = `"holdfast appliance upgrade ${spare}"`;
+  const upgrade = `"holdfast appliance upgrade ${spare} --image FOLDER --key KEY"`;
   const drilled = ceremonies.records.drilledImageOf(spare);
   const lastSeen: readonly string[] = drilled ? [drilled] : spareHeld.appliance.images;
   if (spareStatus && spareStatus.serial < own.serial)

@@ -114,7 +114,7 @@ async function checkInstalled({ report, config, entry, fleet }: Host, release: s
 /** The value of SOFTHSM2_CONF in the core's systemd unit. A shell does not have it set. */
 const SOFTHSM_CONF = '/var/lib/holdfast/softhsm2.conf';
 
-const MISSING_TOKEN = `Connect the token. If it is lost for good, the operator runs "holdfast deploy replace", or if most tokens are lost, ${RESTORE}. Then install this host's new folder.`;
+const MISSING_TOKEN = `Connect the token. If it is lost for good, the operator runs "holdfast deploy replace NODE --dead", or if most tokens are lost, ${RESTORE}. Then install this host's new folder.`;
 
 async function checkCore({ report, config, entry }: Host): Promise<void> {
   const { core, token, tenants } = config;

@@ -41,7 +41,7 @@ export function adviseFleet(
     for (const { name } of quarantined)
       report.advise(
         name,
-        `${waiting} does not help, because too few nodes vote to resynchronise this one. Readmit them: ${READMIT}. But if they are spares with empty stores, restore a snapshot instead: "holdfast deploy restore".`,
+        `${waiting} does not help, because too few nodes vote to resynchronise this one. Readmit them: ${READMIT}. But if they are spares with empty stores, restore a snapshot instead: "holdfast deploy restore SNAPSHOT --dead NODE...".`,
       );
   if (running.length < fleet.quorum)
     return report.add(
@@ -73,7 +73,7 @@ export function adviseHost(
   const isApproved = restored !== undefined && restored.entry === readmitted?.entry;
   const restore = isApproved
     ? 'This host has the approval of a restore. If that is unfinished, the operator runs "holdfast deploy restore" again once all hosts run. If this node has voted since, start the others, or have the nodes readmitted.'
-    : 'If this is a spare and most tokens are lost, do not readmit it: the operator goes on with "holdfast deploy restore".';
+    : 'If this is a spare and most tokens are lost, do not readmit it: the operator goes on with "holdfast deploy restore SNAPSHOT --dead NODE...".';
   // /ready has no code for a peer that answers but does not vote, so only unreachable peers prove that too
   // few nodes vote.
   const diagnosis =

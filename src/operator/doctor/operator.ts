@@ -74,7 +74,7 @@ export async function checkWitness(
         'warning',
         'operator',
         `the log has entries that ${stateDir} has not published`,
-        'If "holdfast operator publish" was interrupted, run it again. If that folder is lost or old, run "holdfast operator recover-state".',
+        'If "holdfast operator publish" was interrupted, run it again. If that folder is lost or old, run "holdfast operator recover-state --config operator.json".',
       );
   } catch (error) {
     const next =

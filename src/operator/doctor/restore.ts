@@ -155,7 +155,7 @@ function adviseAfterwards(report: Report, { deployment, ceremonies, nodes }: Exa
         'warning',
         'snapshot',
         'this folder knows of none for the new spares',
-        'Run "holdfast deploy snapshot" once, even if the daily job runs.',
+        'Run "holdfast deploy snapshot today.snapshot" once, even if the daily job runs.',
       );
   }
 }

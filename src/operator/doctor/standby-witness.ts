@@ -20,7 +20,7 @@ export async function checkStandbyWitness(
       'warning',
       'standby',
       'the sealed policy and the root differ in their standby witness',
-      'Run "holdfast appliance policy".',
+      'Run "holdfast appliance policy --key KEY".',
     );
   if (standby === undefined) return;
   const waitSeconds = tpmCustody[0]?.published.waitSeconds ?? 0;
@@ -29,7 +29,7 @@ export async function checkStandbyWitness(
       'warning',
       'standby',
       'the root lets it take over sooner, or with fewer cosigners, than the hosts demand, so they might never follow it',
-      'Run "holdfast deploy root", and then "holdfast appliance policy".',
+      'Run "holdfast deploy root", and then "holdfast appliance policy --key KEY".',
     );
 
   const reports = await askCosigners(readPartners(deployment).cosigners, root);

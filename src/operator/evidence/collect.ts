@@ -91,7 +91,7 @@ function requireValidBundle(
   if (trusted === undefined || wrong !== undefined)
     return fail(
       'untrusted-bundle',
-      `the bundle does not pass the checks that anybody can run (${wrong?.name ?? outcome}): ${wrong?.message ?? ''} Run "holdfast operator refresh"`,
+      `the bundle does not pass the checks that anybody can run (${wrong?.name ?? outcome}): ${wrong?.message ?? ''} Run "holdfast operator refresh --config operator.json"`,
       {
         ...wrong?.evidence,
       },

@@ -29,7 +29,7 @@ export async function restoreSnapshot(
     if (snapshot !== digest)
       fail(
         'not-allowed',
-        `${node.url}: its fleet entry approves no restore of this snapshot. Begin with "holdfast operator propose-restore"`,
+        `${node.url}: its fleet entry approves no restore of this snapshot. Begin with "holdfast operator propose-restore SNAPSHOT --out restore.json --metrics URL... --secret-file SECRET"`,
       );
     if (isPending) pending.push(node);
   }

@@ -19,7 +19,7 @@ import type { OperatorContext } from './context.ts';
 import { cosignersNeeded } from './cosigners-needed.ts';
 
 const TOO_FEW =
-  'fewer than a majority of the cosigners have cosigned in the last week. People can recover, but registering needs a majority from the last two weeks. Run "holdfast operator refresh" when they are back, or replace them in a new root';
+  'fewer than a majority of the cosigners have cosigned in the last week. People can recover, but registering needs a majority from the last two weeks. Run "holdfast operator refresh --config operator.json" when they are back, or replace them in a new root';
 const POLL_MS = 1_000;
 /** The cosignatures in a new bundle must not be older than half of what clients accept. */
 const COSIGNATURE_AGE_MAX_MS = FRESHNESS_MS / 2;

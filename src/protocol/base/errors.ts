@@ -115,7 +115,7 @@ export const codes = {
   ),
   'token-full': entry(
     507,
-    'The operator must move the counters of the node to its disk ("countersDir"), or free space on that disk if they are there already. Existing accounts keep working.',
+    'The operator must move the counters of the node to its disk ("node.countersDir" in the deployment file), or free space on that disk if they are there already. Existing accounts keep working.',
   ),
   'tenant-full': entry(
     507,
@@ -205,7 +205,7 @@ export const codes = {
   configuration: entry(500, 'Correct what the message names, and run it again.', ''),
   'release-refused': entry(
     500,
-    'Do not start this release. Install it again from where it was published, and check it with "holdfast release verify".',
+    'Do not start this release. Install it again from where it was published, and check it with "holdfast release verify RELEASE --key release-keys".',
   ),
   'disk-full': entry(
     507,
@@ -222,7 +222,7 @@ export const codes = {
   ),
   'storage-unfaithful': entry(
     502,
-    'This disk or store returns different data from what was written. Restore an earlier backup from it ("holdfast backups" lists them), and make new ones elsewhere.',
+    'This disk or store returns different data from what was written. Restore an earlier backup from it ("holdfast backups TARGET" lists them), and make new ones elsewhere.',
   ),
   system: entry(
     500,

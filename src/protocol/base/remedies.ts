@@ -8,6 +8,9 @@ import { codes } from './errors.ts';
 const RENEW_CERTIFICATE =
   'Have "tls.csr" signed again and replace "tls.pem", or run "systemctl start holdfast-certificate".';
 
+/** A generated file must not be edited, so each change of a setting ends with these commands. */
+const INSTALL = 'run "holdfast deploy generate" and "holdfast deploy apply"';
+
 const USE_SPARE = 'let the spare take over: "holdfast deploy replace NODE --dead".';
 
 /** The problems that `/ready` names in `troubles`. The first four stop all service. */
@@ -15,18 +18,17 @@ const OF_TROUBLES = {
   deaf: 'If "/ready" names a failing function of the token, repair the HSM. Otherwise restart the node.',
   'disk-full': 'Free space on the disk. The node resumes by itself.',
   'certificate-expired': RENEW_CERTIFICATE,
-  'shares-lost':
-    'If the old token still exists, keep it. Run "holdfast operator shares". To accept the loss, set "lostSharesAccepted" to the number of lost shares.',
+  'shares-lost': `If the old token still exists, keep it. Run "holdfast operator shares". To accept the loss, set "node.lostSharesAccepted" of that site in the deployment file to the number of lost shares, and ${INSTALL}.`,
   'records-dropped':
-    'Move the counters of the node to its disk ("countersDir"), or free space there. Then restart its server. Until then, heal or replace no other node.',
+    'Move the counters of the node to its disk, as for "token-fills", or free space there. Then restart its server. Until then, heal or replace no other node.',
   'certificate-ends': RENEW_CERTIFICATE,
   'token-fills':
     'Add "node: { countersDir: /var/lib/holdfast/core/counters }" to the deployment file, and run "holdfast deploy generate". Then install the hosts again, one at a time.',
   'pin-not-stored':
     'Correct what the message names. The node then stores its PIN again. Until then, a restart of the core needs custodians.',
-  'few-descriptors': 'Raise the limit of open files ("LimitNOFILE" of systemd), or lower "connectionsMax".',
+  'few-descriptors': `Raise "LimitNOFILE" with "systemctl edit holdfast-server". Or lower "node.public.connectionsMax" in the deployment file, and ${INSTALL}.`,
   'peer-unreachable':
-    'Check the other node. If it is healthy, check its address in "peers", the firewall, and both clocks.',
+    'Check the other node. If it is healthy, check its "peer" in the deployment file, the firewall, and both clocks.',
   'start-lost':
     'If the power of this host failed and no other node reports this, do nothing. Otherwise find out who restored old copies of tokens.',
   'chain-forked':
@@ -34,7 +36,8 @@ const OF_TROUBLES = {
   healing: 'Wait: the node votes again by itself. If it makes no progress, check the other nodes.',
   'resync-waits': 'Wait: the node votes again by itself. If that takes long, check the nodes that it names.',
   'clock-differs': 'Set the clock of this node, and find out why its time service failed.',
-  'bundle-old': 'Run "holdfast operator refresh". A timer should do that every day.',
+  'bundle-old':
+    'On the publisher, run "systemctl start holdfast-refresh", which a timer should do every day. Without a publisher, run "holdfast operator refresh --config operator.json".',
   'account-service-away': 'Repair the account service, or the network path to it.',
   'notices-wait': "Repair the tenant's service. The node keeps the notices until then.",
   'notice-lost': 'Ask the tenant why its service did not accept the notice.',
@@ -51,10 +54,12 @@ export const REMEDIES = {
   'node-silent': `Check the node's host, its log and the network. Then start the node again, unless the log ends with "pin-refused". If its token is lost, as a SoftHSM is with its disk, ${USE_SPARE}`,
   'not-ready': 'Run "holdfast doctor /etc/holdfast/node.json" on its host.',
   'too-few-peers': 'Start the nodes that are down, and check the network between the nodes.',
-  'metrics-unreadable': 'Compare "metrics" in the configuration of the node with the address in "--metrics".',
+  'metrics-unreadable':
+    'Compare the site\'s "metrics" in the deployment file with the address in "--metrics".',
   'catching-up': 'Do nothing, as long as the number of pending changes falls.',
   starting: 'Start the nodes that are down. This node waits until enough others vouch for its token.',
-  replaced: 'Stop the node. Point "token" and "dataDir" to those of the successor.',
+  replaced:
+    'A spare has taken over. Stop this node, and install its newest folder, which names the successor: "holdfast deploy apply NODE".',
   quarantined: `The node does not leave quarantine by itself. If its host was set up again with an old copy of a SoftHSM or an nShield token, ${USE_SPARE} Otherwise resynchronise it: create the file "resync" in its "core.dataDir", and restart it.`,
   'token-unavailable': codes['token-unavailable'].next,
   'token-full': codes['token-full'].next,
@@ -63,23 +68,23 @@ export const REMEDIES = {
   'pin-refused': codes['pin-refused'].next,
   'release-refused': codes['release-refused'].next,
   'database-certificate-ends': 'Renew the certificate, and reload the database: "SELECT pg_reload_conf()".',
-  'authority-ends': 'Add the next authority to the "caFile", and to every copy of it.',
+  'authority-ends': `Add the next authority to the "caFile" that the deployment file names, ${INSTALL}, and give users the folder "clients".`,
   'entry-ends': 'Run "holdfast operator publish --renew" with the custodians of the entry-signing keys.',
   'root-ends': 'Sign the next root: "holdfast deploy root --renew", or the ceremony "next-root".',
   'shares-missing': 'Run "holdfast operator shares". Bring back or replace the nodes that it names.',
   'records-lost':
     'Start every node, and put back the newest copy of any store. If records are still lost, ask users to run "holdfast status" on their devices.',
   overloaded:
-    'Have the app prompt fewer users at a time. If the processors are idle, raise "tokenSessions" to what "holdfast token check" advises.',
+    'Have the app prompt fewer users at a time. If the processors are idle, raise "node.tokenSessions" in the deployment file to what "holdfast token check" advises.',
   'spare-missing': 'Run "holdfast deploy spare SITE", or hold the ceremony "prepare-spare".',
   'spare-behind':
     'Run "holdfast operator shares". If the number of missing copies does not fall, read the log of that site\'s core.',
   'snapshot-old':
-    'Read the log of the snapshot job, or install the folder "snapshot-job". Meanwhile run "holdfast deploy snapshot".',
+    'Read the log of the snapshot job, or install it: "holdfast deploy apply snapshot-job". Meanwhile run "holdfast deploy snapshot today.snapshot".',
   'snapshot-overdue':
     '"holdfast snapshots list" says why each snapshot is kept. Once you no longer need a snapshot, run "holdfast snapshots delete NAME".',
   'drill-old':
-    'Run "holdfast deploy drill", or in TPM custody "holdfast appliance drill". If the spare is dead, run "holdfast deploy spare SITE --replace SPARE".',
+    'Run "holdfast deploy drill", or in TPM custody "holdfast appliance drill SPARE SNAPSHOT --key KEY". If the spare is dead, run "holdfast deploy spare SITE --replace SPARE".',
 } as const;
 
 export type Problem = keyof typeof REMEDIES;

@@ -97,7 +97,7 @@ const OTHERS = {
   newer: {
     means:
       'The nodes have a newer entry than the one that you gave, as after every renewal. It must follow it.',
-    provesNot: 'That the changes are harmless: "holdfast log audit" lists them.',
+    provesNot: 'That the changes are harmless: "holdfast log audit --log URL --root root.json" lists them.',
   },
   live: {
     means: 'The node has the key that the entry names, in its token, at this moment, and serves this entry.',
@@ -211,7 +211,7 @@ const OTHERS = {
     means:
       'The operator let nodes vote again although too few others could vouch for their counts of guesses.',
     provesNot:
-      'That a token was rolled back. Nor that this is the only readmission: "holdfast log audit" lists all.',
+      'That a token was rolled back. Nor that this is the only readmission: "holdfast log audit --log URL --root root.json" lists all.',
   },
   mirror: {
     means: 'A copy kept elsewhere shows the same history.',

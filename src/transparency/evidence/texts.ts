@@ -23,7 +23,7 @@ export const labelled = (title: string, notice: TokenNotice | undefined): string
   notice ? `${title} (${notice.label})` : title;
 
 export const ABOUT_PAGE =
-  'A page that the audited party serves proves less than the command run from elsewhere: anyone who can replace the evidence can also replace the page that checks it. Take the page from a publication whose digest you know, or better run "holdfast verify" from a copy of the program that you did not get here.';
+  'A page that the audited party serves proves less than the command run from elsewhere: anyone who can replace the evidence can also replace the page that checks it. Take the page from a publication whose digest you know, or better run "holdfast verify BUNDLE --root root.json" from a copy of the program that you did not get here.';
 
 /** The warning for a publication without the operator's signature. */
 export const UNSIGNED =

@@ -100,7 +100,7 @@ export async function requireSetUp(files: Files, keys: WitnessKeys): Promise<voi
   if (known.length === 0 || (await files.read(BEGUN)) === undefined)
     return fail(
       'configuration',
-      `dataDir: ${files.folder} was not set up: run "holdfast witness setup" once, or restore it`,
+      `dataDir: ${files.folder} was not set up: run "holdfast witness setup --config witness.json" once, or restore it`,
     );
   if (!textsOf(keys).every((text) => known.includes(text)))
     fail('configuration', `dataDir: ${files.folder} belongs to other keys or names: ${MARK} says which`);

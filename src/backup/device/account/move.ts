@@ -127,7 +127,7 @@ export function describeUnmoved({ method, from, otherKey, conflict, superseded, 
     passcode: '',
     'recovery-code': ' For your new key, make a new code: holdfast recovery-code generate',
     passkey: ' For your new key, add it again: holdfast passkey add',
-    contacts: ' For your new key, name them again: holdfast contact add',
+    contacts: ' For your new key, name them again: holdfast contact add NAME',
     'key-history': '',
     secrets: ' The app that keeps them needs the earlier key to take them over.',
   }[method];

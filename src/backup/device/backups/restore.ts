@@ -126,7 +126,7 @@ async function explainDamage<T>(reading: Promise<T>, isSalvage = false): Promise
   try {
     return await reading;
   } catch (error) {
-    const next = `Nothing was restored from it${isSalvage ? '' : '. To get the files that are intact: holdfast restore --salvage'}`;
+    const next = `Nothing was restored from it${isSalvage ? '' : '. To get the files that are intact, add --salvage'}`;
     const { code, syscall } = error as NodeJS.ErrnoException;
     if (code === 'EIO' && syscall === 'read')
       fail('storage-unfaithful', `the disk cannot read part of this backup. ${next}`, {}, error);

@@ -81,7 +81,10 @@ async function resumeLogin(
 ): Promise<StoredLogin> {
   const read = async () =>
     (await home.login()) ??
-    fail('pass-refused', `this device is not signed in at ${provider.issuer}: run holdfast setup`);
+    fail(
+      'pass-refused',
+      `this device is not signed in at ${provider.issuer}: run holdfast setup --profile PROFILE`,
+    );
   const lasts = ({ login }: StoredLogin) => login.accessToken !== refused && !needsRefresh(login);
   const found = await read();
   return lasts(found)

@@ -88,7 +88,7 @@ export function refuseMissingFolder(): never {
 }
 
 const HEAL =
-  'If the HSM is healthy, have the node heal from the others: holdfast node start --heal, one node at a time';
+  'If the HSM is healthy, have the node heal from the others: holdfast node start --heal --config CONFIG, one node at a time';
 
 /**
  * Makes a new store id for a token that has no intact counter object.

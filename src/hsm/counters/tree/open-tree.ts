@@ -162,7 +162,7 @@ function choose(
   const isNew = latest?.sequence === 0n;
   if (!heal && !isNew) {
     const advice =
-      'put that folder back, or have the node heal from the others: holdfast node start --heal, one node at a time';
+      'put that folder back, or have the node heal from the others: holdfast node start --heal --config CONFIG, one node at a time';
     fail('configuration', `countersDir: the counters of this token are not there. Either ${advice}`, {
       slots: latest?.slots ?? 0,
     });

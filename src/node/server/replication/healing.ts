@@ -35,7 +35,7 @@ export async function healing(
   if (!begun && (isNew || (!asked && (await tables.count()) > 0))) return undefined;
   if (!begun && !asked) {
     const advice =
-      'put its own store back, or have it heal from the others: holdfast node start --heal, one node at a time';
+      'put its own store back, or have it heal from the others: holdfast node start --heal --config CONFIG, one node at a time';
     return fail(
       'configuration',
       `the store is empty, and this token counts ${slots} slots. Either ${advice}`,

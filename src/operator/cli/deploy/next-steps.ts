@@ -146,8 +146,8 @@ function signingSteps({ deployment }: Context): string[] {
   const partners = standbyWitnessOf(parseRoot(request.root)) ? 'the witness, its standby' : 'the witness';
   return [
     request.takeover
-      ? `Send ${file} first to the cosigners, and then to the standby. Each runs "holdfast witness join", and starts or restarts.`
-      : `Send ${file} to ${partners} and the cosigners, who run "holdfast witness join".`,
+      ? `Send ${file} first to the cosigners, and then to the standby. Each runs "holdfast witness join request.json", and starts or restarts.`
+      : `Send ${file} to ${partners} and the cosigners, who run "holdfast witness join request.json".`,
     `Tell them its digest on another channel: ${requestDigest(request)}`,
     `When the ${request.takeover ? 'standby' : 'witness'} runs, get its signature: ${afterJoin}`,
   ];

@@ -144,7 +144,10 @@ async function findSurvivors(
   const absent = nodes.filter(({ name }) => without.includes(name));
   const present = nodes.filter((node) => !absent.includes(node));
   if (present.length < fleet.quorum)
-    fail('no-quorum', `a readmission needs ${fleet.quorum} nodes: with fewer, run "holdfast deploy restore"`);
+    fail(
+      'no-quorum',
+      `a readmission needs ${fleet.quorum} nodes: with fewer, run "holdfast deploy restore SNAPSHOT --dead NODE..."`,
+    );
   if (waitsForSecret(context)) return undefined;
 
   const sites = deployment.sites.filter(({ name }) => !without.includes(name));

@@ -76,7 +76,7 @@ async function upgradeFleet(options: Options, attendance: Attendance): Promise<v
   const leftOut = (await current()).ceremonies.records.leftOutAmong(spares);
   showNext(`The fleet runs image ${serial}, and the log permits no other.`, [
     ...leftOut.map((name) => `${name} was left out: replace it.`),
-    'Drill each spare with "holdfast appliance drill", and then switch it off.',
+    'Drill each spare with "holdfast appliance drill SPARE SNAPSHOT --key KEY", and then switch it off.',
   ]);
 }
 
@@ -132,7 +132,7 @@ export function requireUpgradable(
   if (ceremonies.policy === undefined)
     fail(
       'not-allowed',
-      'the hosts have no sealed policy: use "holdfast deploy sign" and "holdfast appliance upgrade"',
+      'the hosts have no sealed policy: use "holdfast deploy sign" and "holdfast appliance upgrade NODE --image FOLDER --key KEY"',
     );
   if (serial < serialOf(release))
     fail('configuration', `--serial: ${file} names image ${serialOf(release)}, and hosts never go back`);

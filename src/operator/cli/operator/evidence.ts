@@ -96,5 +96,7 @@ function show(folder: string, { folder: name, sequence, list }: Listed, added: b
   print(`${added ? 'Published' : 'Published already'}: entry ${sequence}, in ${join(folder, name)}`);
   print(`SHA-256 of its list of files: ${list}`);
   say(`Serve ${folder} with any web server. Run the commands of VERIFY.txt in a copy of ${name}.`);
-  say('It is stale after 14 days, unless a timer runs "holdfast operator refresh" with --evidence.');
+  say(
+    'It is stale after 14 days, unless a timer runs "holdfast operator refresh --config operator.json" with --evidence.',
+  );
 }

@@ -129,7 +129,7 @@ function publishFleets(options: PublishFlags): Promise<void> {
   if (config === undefined && (readmit || endReadmission || options.restore || cards))
     fail(
       'configuration',
-      'that option needs --config. With a deployment file, run "holdfast deploy readmit" or "holdfast deploy restore"',
+      'that option needs --config. With a deployment file, run "holdfast deploy readmit" or "holdfast deploy restore SNAPSHOT --dead NODE..."',
     );
   if (options.fleet !== undefined && !endReadmission)
     fail('configuration', '--fleet needs --end-readmission');

@@ -101,7 +101,10 @@ export class Rollout {
       const held = ceremonies.tpmCustodyOf(ceremonies.tokensOf(name).active);
       return (
         held?.published.host ??
-        fail('configuration', `${name} is not in TPM custody: use "holdfast appliance upgrade"`)
+        fail(
+          'configuration',
+          `${name} is not in TPM custody: use "holdfast appliance upgrade NODE --image FOLDER --key KEY"`,
+        )
       );
     });
     return Promise.all(reached.map(async (host) => (await reachHost(host, this.#signer)).image));
@@ -159,7 +162,7 @@ export class Rollout {
     }
     fail(
       'unreachable',
-      `${name} did not get ready with the new image, so no further host was changed: see "holdfast appliance logs ${name}"`,
+      `${name} did not get ready with the new image, so no further host was changed: see "holdfast appliance logs ${name} --key KEY"`,
     );
   }
 

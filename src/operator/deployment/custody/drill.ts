@@ -47,6 +47,6 @@ export async function requireUpgraded(
   if (own && serving && (await fetchStatus(own)).serial < (await fetchStatus(serving)).serial)
     fail(
       'not-allowed',
-      `${spare} has missed an upgrade, and gets no receipt: run "holdfast appliance upgrade ${spare}"`,
+      `${spare} has missed an upgrade, and gets no receipt: run "holdfast appliance upgrade ${spare} --image FOLDER --key KEY"`,
     );
 }

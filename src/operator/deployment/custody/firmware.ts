@@ -56,7 +56,7 @@ export async function advanceFirmware(
     ceremonies.tpmCustodyOf(token) ??
     fail(
       'configuration',
-      `the token ${token} is not in TPM custody. For a host with custodians, run "holdfast deploy enrol"`,
+      `the token ${token} is not in TPM custody. For a host with custodians, run "holdfast deploy enrol NODE"`,
     );
   const host = await reachHost(custody.published.host, options.signer);
   const { gate } =
@@ -64,7 +64,7 @@ export async function advanceFirmware(
   if (gate?.policy === undefined)
     fail(
       'not-allowed',
-      `the host of ${token} has no sealed policy: upgrade it, and run "holdfast appliance policy"`,
+      `the host of ${token} has no sealed policy: upgrade it, and run "holdfast appliance policy --key KEY"`,
     );
   const update: Update = { ...options, deployment, ceremonies, custody, host };
   const { records } = ceremonies;

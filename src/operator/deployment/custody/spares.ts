@@ -43,7 +43,10 @@ export async function spareCeremony(
     propertiesOf(parameters?.['spare'])['name'] === ceremonies.nextSpareOf(node);
   if (isBegun && parameters) return { kind: plan, parameters };
   if (ceremonies.policy === undefined)
-    fail('not-allowed', 'the hosts have no sealed policy yet: run "holdfast appliance policy" first');
+    fail(
+      'not-allowed',
+      'the hosts have no sealed policy yet: run "holdfast appliance policy --key KEY" first',
+    );
 
   const proposed = ceremonies.proposedSpareOf(site);
   // If the proposed host's disk was rewritten, its token is gone, and a new one must be proposed.

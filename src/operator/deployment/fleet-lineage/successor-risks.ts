@@ -29,7 +29,7 @@ async function risksOf(folder: Folder, stopped?: string): Promise<string[]> {
   const since = stopped === undefined ? '' : `, from after the old nodes stopped at ${stopped}`;
   if (nodes.filter(({ name }) => saved.includes(name)).length < fleet.quorum)
     risks.push(
-      `fleet ${shortId(folder)} shows no recent snapshot that its spares can restore in full${since}: run "holdfast deploy snapshot" in ${folder.deployment.folder}`,
+      `fleet ${shortId(folder)} shows no recent snapshot that its spares can restore in full${since}: run "holdfast deploy snapshot today.snapshot" in ${folder.deployment.folder}`,
     );
   return risks;
 }

@@ -56,7 +56,7 @@ function whySnapshotNeedsIt(context: Context, node: string): string | undefined 
   if (!isRecentSuccessor(context, node)) return undefined;
   const recent = deployment.sites.filter(({ name }) => isRecentSuccessor(context, name));
   return isNamed || 2 * recent.length > deployment.sites.length
-    ? `${active} has replaced the token of ${node} already, and its spare opens no earlier snapshot. If most tokens are lost, go on with "holdfast deploy restore". Otherwise run "holdfast deploy snapshot" first: this folder does not know the snapshots of the daily job`
+    ? `${active} has replaced the token of ${node} already, and its spare opens no earlier snapshot. If most tokens are lost, go on with "holdfast deploy restore SNAPSHOT --dead NODE...". Otherwise run "holdfast deploy snapshot today.snapshot" first: this folder does not know the snapshots of the daily job`
     : undefined;
 }
 

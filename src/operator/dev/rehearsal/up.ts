@@ -116,7 +116,7 @@ async function bringUp(
   if (!existsSync(at(FLEET_FILES.profile))) {
     await agentsListen(hosts);
     await ready(layout, [layout.accounts, ...layout.witnesses]);
-    say('\nInstalling the hosts, and publishing the fleet: holdfast deploy up');
+    say('\nInstalling the hosts, and publishing the fleet, as "holdfast deploy up" does');
     const up = [
       'deploy',
       'up',

@@ -88,7 +88,7 @@ function keyClaim({ bundle, root }: Publication, signer: Signer, who: string, me
     command: countVkey(signer, chained ? `roots/${root.version}.root.json` : '"$ROOT"', member),
     expect: ['1'],
     ...(chained && {
-      note: 'The roots were renewed: "holdfast verify" checks that the newest follows from yours (check "roots").',
+      note: 'The roots were renewed: "holdfast verify BUNDLE --root root.json" checks that the newest follows from yours (check "roots").',
     }),
   };
 }

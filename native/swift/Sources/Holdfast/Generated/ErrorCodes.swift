@@ -56,8 +56,8 @@ extension HoldfastError {
     case passkeyRefused = "passkey-refused"
     /// Use another passkey, device or browser, or another recovery method. Nothing was stored in the fleet.
     case passkeyUnsuitable = "passkey-unsuitable"
-    /// The operator must move the counters of the node to its disk ("countersDir"), or free space on that disk if they
-    /// are there already. Existing accounts keep working.
+    /// The operator must move the counters of the node to its disk ("node.countersDir" in the deployment file), or free
+    /// space on that disk if they are there already. Existing accounts keep working.
     case tokenFull = "token-full"
     /// Your organisation may have no more accounts here: ask it, or the fleet's operator, to raise its limit.
     case tenantFull = "tenant-full"
@@ -110,7 +110,7 @@ extension HoldfastError {
     /// Correct what the message names, and run it again.
     case configuration
     /// Do not start this release. Install it again from where it was published, and check it with "holdfast release
-    /// verify".
+    /// verify RELEASE --key release-keys".
     case releaseRefused = "release-refused"
     /// Free disk space, or choose another place, then run the command again. Files that were there before are
     /// unchanged.
@@ -122,7 +122,7 @@ extension HoldfastError {
     /// and its address.
     case storageRefused = "storage-refused"
     /// This disk or store returns different data from what was written. Restore an earlier backup from it ("holdfast
-    /// backups" lists them), and make new ones elsewhere.
+    /// backups TARGET" lists them), and make new ones elsewhere.
     case storageUnfaithful = "storage-unfaithful"
     /// The operating system refused: correct what the message names, then run the command again.
     case system

@@ -85,8 +85,8 @@ public enum class ErrorCode(public val value: String) {
     PASSKEY_UNSUITABLE("passkey-unsuitable"),
 
     /**
-     * The operator must move the counters of the node to its disk ("countersDir"), or free space on that disk if
-     * they are there already. Existing accounts keep working.
+     * The operator must move the counters of the node to its disk ("node.countersDir" in the deployment file), or
+     * free space on that disk if they are there already. Existing accounts keep working.
      */
     TOKEN_FULL("token-full"),
 
@@ -176,7 +176,7 @@ public enum class ErrorCode(public val value: String) {
 
     /**
      * Do not start this release. Install it again from where it was published, and check it with "holdfast release
-     * verify".
+     * verify RELEASE --key release-keys".
      */
     RELEASE_REFUSED("release-refused"),
 
@@ -200,7 +200,7 @@ public enum class ErrorCode(public val value: String) {
 
     /**
      * This disk or store returns different data from what was written. Restore an earlier backup from it ("holdfast
-     * backups" lists them), and make new ones elsewhere.
+     * backups TARGET" lists them), and make new ones elsewhere.
      */
     STORAGE_UNFAITHFUL("storage-unfaithful"),
 
