@@ -1,6 +1,7 @@
 # What the installers for systemd and for Compose share. Each reads install.env first, and defines is_ready.
 . ./revision.env
 . ./install-revision.sh
+. ./install-check.sh
 
 unlock='' overwrite_shares='' wait_seconds=300
 for option; do

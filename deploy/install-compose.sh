@@ -16,14 +16,22 @@ is_ready() { docker compose exec -T server node --input-type=module - /etc/holdf
 has_acme() { grep -q '^  certificate:' compose.yaml; }
 stores_pin() { grep -q '^  pin:' compose.yaml; }
 
-# Whether the service has a container with other settings, or with an earlier image of the same name.
-is_outdated() {
-  container=$(docker compose ps -aq "$1" | head -n 1)
+# Whether the service has a container that was made with other settings.
+has_old_settings() {
+  container=$(container_of "$1")
   [ -n "$container" ] || return 1
-  image=$(docker image inspect -f '{{.Id}}' "$(docker inspect -f '{{.Config.Image}}' "$container")")
-  found=$(docker inspect -f '{{index .Config.Labels "com.docker.compose.config-hash"}} {{.Image}}' "$container")
-  [ "$1 $found" != "$(docker compose config --hash "$1") $image" ]
+  [ "$1 $(docker inspect -f '{{index .Config.Labels "com.docker.compose.config-hash"}}' "$container")" != "$(docker compose config --hash "$1")" ]
 }
+is_outdated() { has_old_settings "$1" || { [ -n "$container" ] && has_old_image "$container"; }; }
+
+if [ -n "$only_checks" ]; then
+  check_containers
+  for service in $(docker compose config --services); do
+    ! has_old_settings "$service" || echo "the container $service has other settings"
+  done
+  has_acme || [ -f etc/tls.pem ] || echo "$PWD/etc/tls.pem is missing"
+  exit
+fi
 
 # On Podman 4, a plain "docker compose up" replaces every container, and the core would lose its PIN.
 up() {

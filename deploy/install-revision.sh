@@ -4,13 +4,15 @@
 #   revision.attempted    the last revision whose installation has begun
 #   revision.checksums    the checksums of the files that those two may have installed
 # Every installer has these options:
+#   --check            only lists what an installation would mend, such as a stopped timer
 #   --discard-edits    replaces files that were edited on this machine
 #   --allow-older      installs a folder that is older than the installed one, or is from another copy of the deployment
 refuse() { echo "error: $*" >&2; exit 1; }
 
-discard_edits='' allow_older=''
+only_checks='' discard_edits='' allow_older=''
 take_option() {
   case $1 in
+    --check) only_checks=yes ;;
     --discard-edits) discard_edits=yes ;;
     --allow-older) allow_older=yes ;;
     *) refuse "unknown option $1: the first lines of install.sh and install-revision.sh list the options" ;;
@@ -44,6 +46,14 @@ require_unedited() {
   is_recorded "$1" || cmp -s "$1" "${2:-}" ||
     refuse "$1 was edited, and this folder would erase that edit. Put the change into the deployment file, and then pass --discard-edits"
 }
+
+# Copies the file $1 to $2, with further options for install. Half a file, as a full disk leaves it, would pass for an edit.
+put() (
+  from=$1 to=$2 temporary=${2%/*}/.${2##*/}.new
+  shift 2
+  install -D -m 0644 "$@" "$from" "$temporary" || { rm -f "$temporary"; exit 1; }
+  mv -T "$temporary" "$to"
+)
 
 write_record() {
   cat >"$record/$1.new"

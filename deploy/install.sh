@@ -10,20 +10,37 @@ umask 022
 cd "$(dirname "$0")"
 . ./install.env
 . ./install-common.sh
-etc=/etc/holdfast state=/var/lib/holdfast units=/etc/systemd/system target=/opt/holdfast/$release
+etc=/etc/holdfast state=/var/lib/holdfast units=/etc/systemd/system link=/opt/holdfast/current
 launcher=/usr/local/lib/holdfast-launch record=$etc
-run_node() { /opt/holdfast/current/node_modules/node-linux-*/bin/node "$@"; }
+. ./install-release.sh
+run_node() { $link/node_modules/node-linux-*/bin/node "$@"; }
 is_ready() { run_node ready.mjs $etc/node.json; }
-destination() { case $1 in etc/*) echo "$etc/${1#etc/}" ;; *) echo "$units/${1#units/}" ;; esac; }
+destination() {
+  case $1 in
+    etc/*) echo "$etc/${1#etc/}" ;;
+    launcher/*) echo "$launcher/${1#launcher/}" ;;
+    *) echo "$units/${1#units/}" ;;
+  esac
+}
 
 require_system
-exec 9>/run/holdfast-install.lock
-flock -n 9 || refuse 'another installation is running'
+lock_releases || refuse 'another installation is running'
+if [ -n "$only_checks" ]; then
+  check_release holdfast-core holdfast-server
+  check_units holdfast-core holdfast-server
+  [ "$acme" = no ] || check_units holdfast-certificate.timer
+  [ "$store_pin" = never ] || check_units holdfast-pin.socket
+  for file in etc/* $(find units launcher -type f); do check_file "$file" "$(destination "$file")"; done
+  check_file manifest.note $link/manifest.note
+  check_file needrestart.conf /etc/needrestart/conf.d/holdfast.conf
+  for file in $etc/tls.pem $launcher/node /usr/local/bin/holdfast; do [ -s $file ] || echo "$file is missing"; done
+  for mark in restart restart-server certify; do [ ! -f $etc/$mark ] || echo "an interrupted installation has left $etc/$mark"; done
+  exit
+fi
 # If this folder was copied over an earlier one, it still has that one's files.
 if [ "$acme" = yes ]; then rm -f tls.pem; else rm -f etc/acme* etc/certificate-is-due.sh units/holdfast-certificate*; fi
 [ -f tls.pem ] || [ -f etc/acme.env ] || refuse "$PWD/tls.pem is missing: have tls.csr certified, and put the chain there"
 [ ! -f etc/acme.env ] || [ -x /usr/bin/lego ] || refuse 'tls.acme needs the package lego'
-[ "$(sha256sum <release.tar)" = "$sha256  -" ] || refuse "$PWD/release.tar is not the signed release: copy the folder again"
 module=units/holdfast-core.service.d/module.conf
 sed -n 's/^SupplementaryGroups=\(.*[^0-9].*\)/\1/p' $module | while read -r group; do
   case $group in holdfast*) ;; *) getent group "$group" >/dev/null || refuse "the group $group is missing: install the HSM's client first" ;; esac
@@ -51,41 +68,35 @@ if [ "$store_pin" = tpm ]; then
   rm /run/holdfast-trial.cred
 fi
 
-install -d $etc /etc/sysusers.d /opt/holdfast /usr/local/bin
+prepare_release
+install -d $etc /etc/sysusers.d /usr/local/bin
 [ ! -f $etc/installed ] || record_earlier_token "$before"
 begin_revision
 ! is_ready >/dev/null 2>&1 || touch $etc/was-ready
-printf '%s\n' "$node" "$before" >$etc/installed
-echo "$stage" >$etc/stage
-install -m 0644 holdfast.sysusers.conf /etc/sysusers.d/holdfast.conf
+printf '%s\n' "$node" "$before" | write_record installed
+echo "$stage" | write_record stage
+put holdfast.sysusers.conf /etc/sysusers.d/holdfast.conf
 systemd-sysusers /etc/sysusers.d/holdfast.conf
-install -D -m 0644 needrestart.conf /etc/needrestart/conf.d/holdfast.conf
+put needrestart.conf /etc/needrestart/conf.d/holdfast.conf
 
-# A release is never changed in its folder, because a running node loads files from there.
-if [ ! -d "$target" ]; then
-  rm -rf "$target.new"
-  mkdir "$target.new"
-  tar -xf release.tar -C "$target.new"
-  install -m 0644 manifest.note "$target.new"
-  mv "$target.new" "$target"
-fi
-# Its signature changes with the release key. Only the launcher reads that, at a start.
-cmp -s manifest.note "$target/manifest.note" || install -m 0644 manifest.note "$target"
+install_note manifest.note
+# The link may have been turned by hand, with or without a restart. So ask the processes what they run.
+for unit in holdfast-core holdfast-server; do
+  running=$(release_of_unit $unit)
+  [ "${running:-$(linked_release)}" = "$target" ] || touch $etc/restart
+done
 # The launcher has a Node.js of its own, outside the release that it checks. The host's own stays as it is.
-if [ "$(readlink /opt/holdfast/current)" != "$release" ] || [ ! -f $launcher/node ]; then
-  [ "$(readlink /opt/holdfast/current)" = "$release" ] || touch $etc/restart
-  for file in $(cd launcher && find . -type f); do install -D -m 0644 "launcher/$file" "$launcher/$file"; done
-  find "$target" -maxdepth 4 -path '*/node_modules/node-linux-*/bin/node' -exec sh -c 'install "$1" "$0.new" && mv "$0.new" "$0"' $launcher/node {} +
-  ln -sfn /opt/holdfast/current/bin/holdfast /usr/local/bin/holdfast
-  ln -sfn "$release" /opt/holdfast/current
-fi
+for file in $(find launcher -type f); do cmp -s "$file" "$(destination "$file")" || put "$file" "$(destination "$file")"; done
+for file in "$target"/node_modules/node-linux-*/bin/node; do cmp -s "$file" $launcher/node || put "$file" $launcher/node -m 0755; done
+ln -sfn $link/bin/holdfast /usr/local/bin/holdfast
+link_release
 
 # The spare starts with an empty store, and gets everything from the other nodes.
 if [ "$before" != "$replaced" ]; then
   systemctl stop holdfast-server holdfast-core
   for old in $state/core $state-server; do [ ! -d $old ] || mv $old "$old.replaced-$before"; done
   rm -f $etc/tls.pem $etc/was-ready $state-pin/pin.cred
-  printf '%s\n' "$node" "$replaced" >$etc/installed
+  printf '%s\n' "$node" "$replaced" | write_record installed
 fi
 
 # Prints a node.json without the keys that only the server reads.
@@ -108,7 +119,7 @@ for file in etc/* $(find units -type f); do
   esac
   # node.json gets its mode below.
   case $file in etc/node.json) mode=0600 ;; *) mode=0644 ;; esac
-  install -D -m $mode "$file" "$to"
+  put "$file" "$to" -m $mode
 done
 # The URL of a webhook is a secret, which only the two services may read.
 chgrp holdfast-socket $etc/node.json
@@ -117,13 +128,13 @@ if [ ! -f etc/acme.env ] && [ -f $etc/acme.env ]; then
   # The timer would replace the folder's certificate. acme.env goes last, so that a run that is cut short does this again.
   [ ! -f $units/holdfast-certificate.timer ] || systemctl disable --now holdfast-certificate.timer
   systemctl stop 'holdfast-certificate*.service'
-  install -m 0644 tls.pem $etc
+  put tls.pem $etc/tls.pem
   rm -f $units/holdfast-certificate.timer $units/holdfast-certificate*.service $etc/certificate-is-due.sh $etc/acme.env
 fi
 [ -f etc/acme-certificates.pem ] || rm -f $etc/acme-certificates.pem
 # The certificate may have been renewed on this host, so the folder's is installed only once. Without a record, the newer one wins.
 brings_certificate() { if [ -f $record/tls.history ]; then is_new_certificate; else [ tls.pem -nt $etc/tls.pem ]; fi; }
-if [ -f tls.pem ] && { [ ! -f $etc/tls.pem ] || brings_certificate; }; then install -m 0644 tls.pem $etc; fi
+if [ -f tls.pem ] && { [ ! -s $etc/tls.pem ] || brings_certificate; }; then put tls.pem $etc/tls.pem; fi
 record_certificate
 
 install -d -m 0700 -o holdfast $state
@@ -171,6 +182,7 @@ fi
 systemctl enable --now holdfast-core holdfast-server
 rm -f $etc/restart $etc/restart-server $etc/certify
 finish_revision
+remove_unused_releases
 [ -z "$unlock" ] || /usr/local/bin/holdfast custodian give --all
 wait_until_ready $etc/was-ready
 echo "${node%% *} is installed, and waits for its custodians: holdfast custodian give"

@@ -59,7 +59,7 @@ const NIGHTLY = [
   'operator/{cli/dev,cli/dev-custody,custodians,doctor/output,fleet,publish,readmission}',
   'operator/ceremony/{by-hand,dry-run,other-plans,spare}',
   'operator/deployment/{*,ceremonies/*,appliances/appliance,appliances/setup-commands}',
-  'operator/deployment/{custodians/old-copies,fleet-lineage/lineage,hosts/kubernetes}',
+  'operator/deployment/{certificates/tls-key,custodians/old-copies,fleet-lineage/lineage,hosts/kubernetes}',
   'operator/deployment/{release/patch,restore/takeovers}',
   'project/{bench,compose,image,kubernetes,operations-document,two-users}',
   'protocol/tlog/interop',

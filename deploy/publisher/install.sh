@@ -13,6 +13,17 @@ record=$home publish=''
 for option; do
   case $option in --publish) publish=yes ;; *) take_option "$option" ;; esac
 done
+if [ -n "$only_checks" ]; then
+  check_release
+  check_units holdfast-refresh.timer
+  for file in $(find etc -type f ! -name module.env ! -name groups); do check_file "$file" "$home/$file"; done
+  for file in holdfast-refresh.*; do check_file "$file" "/etc/systemd/system/$file"; done
+  check_file holdfast-publish /usr/local/bin/holdfast-publish
+  # The service fails until the first publication.
+  ! has_failed holdfast-refresh.service || journalctl --quiet --output=cat --lines=5 --identifier=holdfast | grep -q 'nothing was published yet' ||
+    echo 'the last run of holdfast-refresh.service has failed'
+  exit
+fi
 [ ! -d /var/lib/holdfast-log ] || refuse 'this machine keeps the log. Whoever took it over would have the keys of both sides: choose another'
 [ -f etc/credentials/holdfast-operator ] || refuse "the countersigning token's PIN is missing: put operator/machine.key back, and run \"holdfast deploy generate\""
 # The installed tokens are replaced below, and may be the last copy.
@@ -27,10 +38,11 @@ for file in module.env groups; do require_unedited "$home/$file" "etc/$file"; do
 for file in holdfast-refresh.*; do require_unedited "/etc/systemd/system/$file" "$file"; done
 require_unedited /usr/local/bin/holdfast-publish holdfast-publish
 
+prepare_release
 install_program
 install -d -m 0700 -o $user "$home/state"
 install -d -m 0755 -o $user "$evidence"
-install -m 0755 holdfast-publish /usr/local/bin
+put holdfast-publish /usr/local/bin/holdfast-publish -m 0755
 
 # These tokens count nothing, so the folder's copy replaces them. No copy with an earlier PIN stays behind.
 rm -rf "$home/etc.new" "$home/etc.old"
@@ -54,4 +66,5 @@ published=0
 [ -z "$publish" ] || /usr/local/bin/holdfast-publish || published=$?
 sh install-timer.sh
 finish_revision
+remove_unused_releases
 exit $published

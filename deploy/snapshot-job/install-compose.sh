@@ -7,8 +7,10 @@ cd "$(dirname "$0")"
 . ./install.env
 . ./revision.env
 . ./install-revision.sh
+. ./install-check.sh
 record=etc
 for option; do take_option "$option"; done
+[ -z "$only_checks" ] || { check_containers; exit; }
 ! is_older || refuse "$older. The container reads this folder, so copy the newer one here again"
 begin_revision
 # The container's user must read the secret, and no other user of this host.

@@ -7,16 +7,21 @@ cd "$(dirname "$0")"
 . ./install.env
 . ./revision.env
 . ./install-revision.sh
-user=holdfast-snapshot units=/etc/systemd/system programs=/opt/holdfast-snapshot
+user=holdfast-snapshot units=/etc/systemd/system link=/opt/holdfast-snapshot/$fleet
 etc=/etc/holdfast-snapshot/$fleet unit=holdfast-snapshot@$fleet record=/etc/holdfast-snapshot/$fleet
+. ./install-check.sh
+. ./install-release.sh
 
 for option; do take_option "$option"; done
 require_system
-exec 9>/run/$user.lock
-flock -n 9 || refuse 'another installation is running'
-[ -f release.tar ] || refuse "$PWD/release.tar is missing: put the archive from \"npm run release\" there"
-digest=$(sha256sum <release.tar | cut -d' ' -f1)
-[ "${sha256:-$digest}" = "$digest" ] || refuse "$PWD/release.tar is not the signed release: copy the folder again"
+lock_releases || refuse 'another installation is running'
+if [ -n "$only_checks" ]; then
+  check_release
+  check_units "$unit.timer"
+  for file in etc/* job.env; do [ ! -f "$file" ] || check_file "$file" "$etc/${file##*/}"; done
+  ! has_failed "$unit.service" || echo "the last run of $unit.service has failed"
+  exit
+fi
 ! is_older || refuse "$older"
 for file in etc/* job.env; do [ ! -f "$file" ] || require_unedited "$etc/${file##*/}" "$file"; done
 # All fleets of this machine share the units, so another fleet's folder may have installed them.
@@ -28,25 +33,19 @@ if [ -n "$folder" ] && [ -f /etc/holdfast/node.json ]; then
   echo "warning: this host runs a node. Unless $folder is on another machine, one accident can take both." >&2
 fi
 
-install -d /etc/sysusers.d /etc/holdfast-snapshot $programs /usr/local/bin "$units/$unit.service.d"
+prepare_release
+install -d /etc/sysusers.d /etc/holdfast-snapshot /usr/local/bin "$units/$unit.service.d"
 echo "u $user - \"Holdfast snapshot job\"" >/etc/sysusers.d/$user.conf
 systemd-sysusers /etc/sysusers.d/$user.conf
 
 install -d -m 0750 -g $user "$etc"
 begin_revision
-if [ ! -d "$programs/$digest" ]; then
-  rm -rf "$programs/$digest.new"
-  mkdir "$programs/$digest.new"
-  tar -xf release.tar -C "$programs/$digest.new"
-  sync -f $programs
-  mv "$programs/$digest.new" "$programs/$digest"
-fi
-ln -sfn "$digest" "$programs/$fleet"
-[ -e /usr/local/bin/holdfast ] || ln -sfn "$programs/$fleet/bin/holdfast" /usr/local/bin/holdfast
+link_release
+[ -e /usr/local/bin/holdfast ] || ln -sfn "$link/bin/holdfast" /usr/local/bin/holdfast
 
-install -m 0640 -g $user etc/* "$etc"
-[ ! -f job.env ] || install -m 0600 job.env "$etc"
-for kind in service timer; do install -m 0644 holdfast-snapshot.$kind "$units/holdfast-snapshot@.$kind"; done
+for file in etc/*; do put "$file" "$etc/${file##*/}" -m 0640 -g $user; done
+[ ! -f job.env ] || put job.env "$etc/job.env" -m 0600
+for kind in service timer; do put holdfast-snapshot.$kind "$units/holdfast-snapshot@.$kind"; done
 if [ -n "$folder" ]; then
   install -d -m 0700 "$folder"
   chown -R $user: "$folder"
@@ -59,6 +58,7 @@ systemctl enable --quiet --now "$unit.timer"
 finish_revision job.env
 # A plain start would wait out the pause after an earlier failure. Later systemd also waits for all retries.
 systemctl stop --quiet "$unit.service"
+remove_unused_releases
 cursor=$(journalctl --lines=1 --show-cursor | sed -n 's/^-- cursor: //p')
 systemctl start --no-block "$unit.service"
 property() { systemctl show --value --property="$1" "$unit.service"; }

@@ -10,6 +10,13 @@ user=holdfast-log
 
 record=$home/etc unit=/etc/systemd/system/holdfast-witness.service
 for option; do take_option "$option"; done
+if [ -n "$only_checks" ]; then
+  check_release holdfast-witness
+  check_units holdfast-witness
+  [ "$acme" = no ] || check_units holdfast-witness-certificate.timer
+  for file in $(find etc -type f); do check_file "$file" "$home/$file"; done
+  exit
+fi
 [ ! -d /var/lib/holdfast-publisher ] || refuse 'this machine is the publisher. Whoever took it over would have the keys of both sides: choose another'
 [ ! -f /etc/holdfast/node.json ] || refuse 'this host runs a node: give the log a host of its own'
 command -v softhsm2-util >/dev/null || refuse 'the log needs the package softhsm2'
@@ -23,6 +30,7 @@ is_generated_unit() {
     [ "$(tail -n 5 $unit | checksum /dev/stdin)" = "$(sh service/install.sh --print-settings $user | checksum /dev/stdin)" ]
 }
 [ ! -f $unit ] || is_generated_unit || require_unedited $unit
+prepare_release
 
 # Prints the member $2 of the newest tree in the state $1.
 tree() { sed -n "s/^{.*\"$2\":\"*\([^\",}]*\).*/\1/p" "$1/data/log/decided.json"; }
@@ -59,3 +67,4 @@ for file in $(cd etc && find . -type f); do
 done
 sh service/install.sh
 finish_revision
+remove_unused_releases

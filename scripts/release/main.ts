@@ -3,16 +3,17 @@
  *
  * Builds the release of a commit: DIR/holdfast-VERSION-PLATFORM.tar. The same lock file, runtime and compiler
  * (named in its manifest) give the same bytes on every machine. Prints its measurements. `holdfast release
- * sign` signs it, on another machine (docs/operate/releases.md).
+ * sign` signs it, on another machine (docs/operate/releases.md). If DIR has another release under that name, the new
+ * one gets a longer name, because a fleet may still run the other.
  */
-import { createWriteStream, mkdirSync, mkdtempDisposableSync, readFileSync } from 'node:fs';
+import { mkdtempDisposableSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { pipeline } from 'node:stream/promises';
 import { parseArgs } from 'node:util';
-import { collect, packRelease } from '../../src/node/release/archive.ts';
+import { collect } from '../../src/node/release/archive.ts';
 import { CORE_FILE, measureCore } from '../../src/node/release/core-files.ts';
 import { formatManifest, measure } from '../../src/node/release/manifest.ts';
+import { saveArchive } from './save.ts';
 import { stage } from './stage.ts';
 
 const { values } = parseArgs({
@@ -28,9 +29,7 @@ using temporary = mkdtempDisposableSync(join(resolve(values.work), 'holdfast-rel
 const work = temporary.path;
 const { root, facts } = await stage(values.commit, work, say);
 const manifest = collect(root, facts);
-mkdirSync(values.out, { recursive: true });
-const file = join(values.out, `holdfast-${facts.version}-${facts.platform}.tar`);
-await pipeline(packRelease(root, manifest), createWriteStream(file));
+const file = await saveArchive(root, manifest, values.out);
 const measurement = measure(Buffer.from(formatManifest(manifest)));
 const coreMeasurement = measureCore(readFileSync(join(root, CORE_FILE)), manifest.files);
 say(`${manifest.files.length} files`);

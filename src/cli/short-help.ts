@@ -13,7 +13,7 @@ export const ADVANCED_COMMANDS: Readonly<Record<string, readonly string[]>> = {
     // The files that `deploy` generates run these.
     ...['node', 'release'],
   ],
-  'holdfast deploy': ['root', 'enrol', 'handover', 'build', 'observe', 'up', 'upgrade'],
+  'holdfast deploy': ['root', 'enrol', 'handover', 'build', 'observe', 'up', 'upgrade', 'tls-key'],
   'holdfast operator': [
     // Commands for the public log.
     ...['publish', 'refresh', 'recover-state', 'retire', 'evidence'],

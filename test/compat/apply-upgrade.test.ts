@@ -1,11 +1,11 @@
 /**
- * The last release sets up a logged fleet by its own manual, with its own log. `holdfast deploy apply` then upgrades
- * every machine, while a device of the last release carries on.
+ * The last release sets up a logged fleet with its own log, one node by hand and all else by its own `deploy apply`.
+ * Today's command then upgrades every machine, while a device of the last release carries on.
  * @needs build
  */
 import { cpSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { freePorts } from '../../src/operator/local/ports.ts';
 import { builtRelease } from '../built-release.ts';
@@ -13,7 +13,7 @@ import { Host } from '../docs/host.ts';
 import { earlierRelease } from '../docs/images.ts';
 import { Machine, pathWithCommand, user } from '../docs/machines.ts';
 import { codeBlocks, commandsUnder } from '../docs/pages.ts';
-import { APPLY, NODES, PATIENT, ProductionFleet, runInOrder, SITES } from '../docs/production-fleet.ts';
+import { APPLY, NODES, ProductionFleet, runInOrder } from '../docs/production-fleet.ts';
 import { whyNoSandbox } from '../docs/sandbox.ts';
 import { moveToLoopback } from '../docs/trial-deployment.ts';
 import { Litewitness } from '../transparency/witness/litewitness.ts';
@@ -27,11 +27,6 @@ describe(`a logged fleet of release ${LAST_RELEASE.version}`, { timeout: 1_500_0
   let device: Machine;
   let witness: Litewitness | undefined;
   const beside = (name: string) => join(fleet.operator.home, '..', name);
-
-  async function installByHand(host: Host, folder: string, flags = '', role = 'nodes'): Promise<void> {
-    host.receive(fleet.vault(folder));
-    await host.type(`sh ${basename(folder)}/install.sh ${flags}`, fleet.room.inTurn(['Carl', 'Eve'], role));
-  }
 
   runInOrder(obstacle);
   beforeAll(async () => {
@@ -77,11 +72,15 @@ describe(`a logged fleet of release ${LAST_RELEASE.version}`, { timeout: 1_500_0
     fleet.edit(({ logged }) => Object.assign(logged, { cosigners: [{ name, key: vkey, url }] }));
     await fleet.type('holdfast deploy root');
 
-    await installByHand(log, 'log-host');
-    for (const site of SITES) await installByHand(fleet.host(site), `hosts/${NODES[site]}`, '--unlock');
-    await fleet.allVote();
-    await installByHand(fleet.backupHost, 'publisher', '--publish', 'publishing');
-    await vi.waitFor(() => installByHand(fleet.backupHost, 'snapshot-job'), PATIENT);
+    const machines = {
+      'log-host': { ssh: 'log.example.org' },
+      'snapshot-job': { ssh: 'backup.example.org' },
+    };
+    for (const name of NODES) Object.assign(machines, { [name]: { ssh: `${name}.example.org` } });
+    fleet.edit((edited) => Object.assign(edited, { machines }));
+    await fleet.ssh.allow('log.example.org', log);
+    await fleet.install(0);
+    await fleet.apply(`${APPLY} --publish`);
 
     device = new Machine(beside('device'), beside('device'), oldPath);
     await device.type(`holdfast setup --profile ${fleet.vault('clients/profile.json')}`, user());
@@ -94,15 +93,9 @@ describe(`a logged fleet of release ${LAST_RELEASE.version}`, { timeout: 1_500_0
   test('gets no release that the log does not permit', async () => {
     const release = builtRelease(beside('build'));
     cpSync(release, fleet.vault(basename(release)));
-    const machines = {
-      'log-host': { ssh: 'log.example.org' },
-      'snapshot-job': { ssh: 'backup.example.org' },
-    };
-    for (const name of NODES) Object.assign(machines, { [name]: { ssh: `${name}.example.org` } });
-    fleet.edit((file) => Object.assign(file, { release: basename(release), machines }));
-    await fleet.operator.type(`export PATH=${pathWithCommand(fleet.operator.home)}`);
+    fleet.edit((file) => Object.assign(file, { release: basename(release) }));
+    await fleet.operator.type(`export PATH=${pathWithCommand(fleet.operator.home)} && ${fleet.ssh.command}`);
     expect(await fleet.type('holdfast deploy sign')).not.toContain('edited');
-    await fleet.ssh.allow('log.example.org', log);
     expect(await fleet.apply(APPLY, 1)).toContain('the log does not permit this release yet');
   });
 
@@ -140,5 +133,16 @@ describe(`a logged fleet of release ${LAST_RELEASE.version}`, { timeout: 1_500_0
     expect(rounds).toBeGreaterThan(2);
     expect((await fleet.operator.try('holdfast doctor')).screen.match(/^ok +files of/gm)).toHaveLength(6);
     for (const { home } of fleet.hosts) expect(globSync('node-?/softhsm', { cwd: home })).toEqual([]);
+    expect((await upgrade).match(/with .*release-patch/g)).toHaveLength(6);
+    for (const { home } of [...fleet.hosts, log]) expect(globSync('*/*.tar*', { cwd: home })).toEqual([]);
+  });
+
+  test('gets its stopped log and its disabled timer back', async () => {
+    await log.type('systemctl stop holdfast-witness');
+    await fleet.backupHost.type('systemctl disable holdfast-refresh.timer');
+    expect(await fleet.apply()).toMatch(
+      /holdfast-witness is not running.*holdfast-refresh.timer is not enabled/s,
+    );
+    expect((await fleet.apply()).match(/: up to date$/gm)).toHaveLength(6);
   });
 });

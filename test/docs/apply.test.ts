@@ -3,11 +3,14 @@
  * folder, and a dead host.
  * @needs build
  */
+import { X509Certificate } from 'node:crypto';
 import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { builtRelease } from '../built-release.ts';
+import { patchedRelease } from '../patched-release.ts';
 import { Machine, pathWithCommand } from './machines.ts';
-import { commandsUnder } from './pages.ts';
+import { commandsUnder, indentedCommand, ROOT } from './pages.ts';
 import { APPLY, commandsOf, NODES, PATIENT, ProductionFleet, runInOrder, SITES } from './production-fleet.ts';
 import { whyNoSandbox } from './sandbox.ts';
 import { SshUser } from './ssh.ts';
@@ -126,6 +129,16 @@ describe('three admins with one host each', { timeout: 1_500_000 }, () => {
     expect(await apply(0)).toMatch(/: up to date\n/);
   });
 
+  test('apply enables a timer again, and restarts nothing for that', async () => {
+    const before = await invocations();
+    await fleet
+      .host(2)
+      .type('systemctl disable --now /etc/systemd/system/timers.target.wants/holdfast-snapshot@*');
+    expect(await apply(2)).toMatch(/node-3 .*: up to date.*timer is not enabled.*Stored and verified/s);
+    await fleet.host(2).type('systemctl list-timers | grep holdfast-snapshot@');
+    expect(await invocations()).toEqual(before);
+  });
+
   test('an older folder is refused, by the command and by the installer', async () => {
     const before = await invocations();
     await laptops[0]!.type('cd ~/older');
@@ -138,6 +151,77 @@ describe('three admins with one host each', { timeout: 1_500_000 }, () => {
       screen: expect.stringContaining('--allow-older'),
     });
     expect(await invocations()).toEqual(before);
+  });
+
+  test('a patch sends only what has changed, and each host keeps two releases and no archive', async () => {
+    const patch = await patchedRelease(globSync(fleet.vault('*.tar'))[0]!);
+    fleet.edit((file) => Object.assign(file, { release: basename(patch) }));
+    await handOut('holdfast deploy sign --export /media/stick');
+    for (const site of SITES) {
+      expect(await apply(site)).toMatch(/sends \d+ files \(\d+ kB\), with .*release-patch/);
+      expect(globSync('opt/holdfast/0.*', { cwd: fleet.host(site).root })).toHaveLength(2);
+      expect(globSync('*/*.tar*', { cwd: fleet.host(site).home })).toEqual([]);
+    }
+    expect(await doctor()).not.toMatch(/^error/m);
+  });
+
+  test('a node that runs the previous release is not up to date, although its link is right', async () => {
+    const turnTo = (link: string) => `ln -sfn $(readlink /opt/holdfast/${link}) /opt/holdfast/current`;
+    await fleet
+      .host(0)
+      .type(
+        `cp -P /opt/holdfast/current{,.right} && ${turnTo('current.previous')} && systemctl restart ${UNITS}`,
+      );
+    await fleet.allVote();
+    await fleet.host(0).type(`${turnTo('current.right')} && rm /opt/holdfast/current.right`);
+    expect(await doctor()).toMatch(/error +node-1 +it runs the release/);
+    expect(await apply(0)).toContain('holdfast-core runs /opt/holdfast/');
+    expect(await doctor()).not.toMatch(/^error/m);
+  });
+
+  test('a node without a deployment file changes its release with the installer of the archive', async () => {
+    const host = fleet.host(1);
+    const install = indentedCommand('docs/reference/manual-operation.md', 'sh deploy/install-archive.sh');
+    const archive = fleet.vault(install.split(' ').at(-1)!);
+    await host.type(`cp ${archive}{,.note} . && ln -s ${ROOT}/deploy`);
+    expect((await host.try(install)).screen).toContain('this node is from a deployment file');
+    expect(await host.type(`mv /etc/holdfast/installed . && ${install}`)).toContain('installed, and ready');
+    const before = await host.invocations();
+    await host.type(`${install} && mv installed /etc/holdfast`);
+    expect(await host.invocations()).toBe(before);
+    expect(await doctor()).toMatch(/error +node-2 +it runs the release/);
+    expect(await apply(1)).toContain('with release-patch');
+  });
+
+  test('the fleet goes back to its previous release, with an empty store at one node', async () => {
+    fleet.edit((file) => Object.assign(file, { release: basename(builtRelease(beside('build'))) }));
+    await handOut();
+    for (const line of commandsUnder('docs/operate/upgrade.md', 'Downgrade')) await fleet.host(0).type(line);
+    for (const site of SITES) await apply(site);
+    await fleet.host(0).type('ls /var/lib/holdfast-server-*/holdfast.db');
+    expect(await doctor()).not.toMatch(/^error/m);
+  });
+
+  test('a host whose sshd is down is skipped with the reason, and the other machines are installed', async () => {
+    await fleet.apply(`${APPLY} --dry-run`);
+    await fleet.host(0).type('systemctl stop ssh');
+    await fleet.host(1).type('systemctl disable holdfast-server');
+    expect(await fleet.apply(APPLY, 9)).toMatch(
+      /holdfast-server is not enabled.*node-1 is skipped.*Connection refused.*Not finished: node-1\./s,
+    );
+    await fleet.host(1).type('systemctl is-enabled holdfast-server');
+    await fleet.host(0).type('systemctl start ssh');
+  });
+
+  test('a node serves with a new TLS key after a ceremony and apply', async () => {
+    const served = () => readFileSync(join(fleet.host(0).root, 'etc/holdfast/tls.pem'), 'utf8');
+    const before = new X509Certificate(served()).publicKey;
+    const [stop = '', ceremony] = commandsUnder('docs/operate/certificates.md', 'Replace a TLS key');
+    await fleet.host(0).type(stop);
+    await handOut(`${ceremony} ${fleet.softHsmOption(0)} --export /media/stick`);
+    await apply(0);
+    expect(new X509Certificate(served()).publicKey.equals(before)).toBe(false);
+    await fleet.without(1, () => fleet.useNewDevice().then(() => fleet.expectBackupOpens()));
   });
 
   test('an edit on a host is an error for doctor, and is erased only with a flag', async () => {
@@ -180,7 +264,7 @@ describe('three admins with one host each', { timeout: 1_500_000 }, () => {
     await second.type('cp -r vault copy && cd copy');
     const asking = laptops[0]!.try(APPLY);
     await expect.poll(() => laptops[0]!.screen, PATIENT).toContain('[y/N]');
-    expect((await second.try(`${APPLY} --yes`)).screen).toContain(
+    expect((await second.try(`${APPLY} --yes --wait 0`)).screen).toContain(
       'another "holdfast deploy apply" is at work',
     );
     await laptops[0]!.interrupt();
@@ -256,6 +340,6 @@ describe('three admins with one host each', { timeout: 1_500_000 }, () => {
     for (const site of [1, 2]) await apply(site);
     await fleet.useNewDevice();
     await fleet.without(1, () => fleet.expectBackupOpens());
-    expect(await doctor()).not.toMatch(/error +files of/);
+    expect(await doctor()).not.toMatch(/error +files of|last snapshot for all spares: none/);
   });
 });

@@ -7,6 +7,7 @@ import { imageName, imageOf } from './images.ts';
 import { indentedCommand } from './pages.ts';
 import { BASE, overrideFor, PodmanHost, whyNoPodman } from './podman.ts';
 import { APPLY, NODES, runInOrder } from './production-fleet.ts';
+import { SshUser } from './ssh.ts';
 
 const writeOverride = (folder: string) =>
   writeFileSync(`${folder}/compose.override.yaml`, overrideFor(`${folder}/compose.yaml`));
@@ -29,10 +30,7 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
     return ended.screen;
   }
 
-  /** The sandbox has no sshd, so `ssh` runs its command here. apply.test.ts has the real one. */
   async function apply(machines: string, code = 0): Promise<string> {
-    const ssh = '#!/bin/sh\nwhile [ "$1" != -- ]; do shift; done\nexec sh -c "$3"\n';
-    writeFileSync(`${fleet.operator.home}/bin/ssh`, ssh, { mode: 0o755 });
     for (const node of NODES) writeOverride(fleet.vault('hosts', node));
     const ended = await fleet.operator.try(`${APPLY} ${machines}`, fleet.room.applying());
     expect(ended.code, ended.screen).toBe(code);
@@ -65,6 +63,9 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
     );
     await fleet.type('export COMPOSE_PROGRESS=plain');
     await fleet.useCommand();
+    const ssh = new SshUser(`${host.folder}/ssh`);
+    await ssh.allowAtEngine('localhost', host);
+    await fleet.type(ssh.command);
     Object.assign(fleet.file, { runtime: 'compose', release: 'release.tar', image: imageName(release) });
     for (const name of [...NODES, 'snapshot-job'])
       fleet.file.machines[name] = { ssh: 'localhost', folder: `${fleet.operator.home}/${name}` };
@@ -95,6 +96,12 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
     await fleet.deploy('generate');
     writeOverride(fleet.vault('snapshot-job'));
     expect(await apply('snapshot-job')).toContain('Stored and verified');
+  });
+
+  test('apply starts a container that was stopped, and then finds nothing to do', async () => {
+    await fleet.type(at('snapshot-job', 'docker compose stop'));
+    expect(await apply('snapshot-job')).toContain('the container job is not running');
+    expect((await apply('')).match(/: up to date$/gm)).toHaveLength(4);
   });
 
   test("a change to the server's settings leaves the core running, and unchanged settings restart nothing", async () => {

@@ -77,6 +77,25 @@ describe('a host with systemd', { timeout: 600_000 }, () => {
   });
 
   test.for([
+    ['systemctl disable holdfast-core', 'holdfast-core is not enabled'],
+    ['systemctl stop holdfast-server', 'holdfast-server is not running'],
+    ['rm /etc/holdfast/fleet-entry.json', 'fleet-entry.json is missing'],
+    ['rm /etc/holdfast/tls.pem', 'tls.pem is missing'],
+    ['rm /opt/holdfast/current/manifest.note', 'manifest.note is missing'],
+    ['rm /opt/holdfast/current/LICENSE', 'is damaged'],
+    ['rm /usr/local/lib/holdfast-launch/release/launch.ts', 'launch.ts is missing'],
+    ['touch /etc/holdfast/restart', 'an interrupted installation'],
+  ] as const)(
+    'after "%s", --check reports a fault, and an installation mends it',
+    async ([damage, fault]) => {
+      await host.type(damage);
+      expect(await host.type(`${INSTALL} --check`)).toContain(fault);
+      await host.type(INSTALL);
+      expect(await host.type(`${INSTALL} --check`)).toBe('');
+    },
+  );
+
+  test.for([
     'etc/holdfast/node.json',
     'etc/systemd/system/holdfast-core.service',
     'etc/systemd/system/holdfast-core.service.d/module.conf',
@@ -169,6 +188,8 @@ describe('a host with systemd', { timeout: 600_000 }, () => {
       await expect.poll(() => host.try(`curl --cacert pebble.pem ${server}`)).toMatchObject({ code: 0 });
       await host.type(`${INSTALL} && systemctl is-active ${TIMER}`);
       issuers.push(issuer());
+      const check = `systemctl stop ${TIMER} && ${INSTALL} --check && systemctl start ${TIMER}`;
+      expect(await host.type(check)).toBe(`${TIMER} is not running\n`);
     }
     expect(issuers).toEqual(['CN=ca', expect.stringContaining('Pebble'), expect.stringContaining('Pebble')]);
     expect(issuers[2]).not.toBe(issuers[1]);

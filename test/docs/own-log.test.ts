@@ -255,7 +255,9 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
     expect(permitted()).toBe(2);
 
     expect((await doctor()).match(/^error +files of/gm)).toHaveLength(6);
-    expect(await fleet.apply(`${APPLY} node-1 node-2`)).toMatch(/sends \d+ files .*, with release.tar\n/);
+    expect(await fleet.apply(`${APPLY} node-1 node-2`)).toMatch(
+      /sends \d+ files .*, with release-patch.tar.gz\n/,
+    );
     expect(await fleet.operator.type(PUBLISH)).toMatch(/may still run at node-3.*Handed out again: entry 2/s);
     await fleet.apply(`${APPLY} node-3`);
     await fleet.allVote();

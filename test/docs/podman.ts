@@ -100,6 +100,30 @@ export class PodmanHost {
     return shell;
   }
 
+  /**
+   * Starts the sshd of the tests' Debian on the sandbox's own loopback, because this machine may have none.
+   * @returns the user whom the key lets in
+   */
+  async startSshd(publicKeyFile: string): Promise<string> {
+    const home = join(this.folder, 'sshd');
+    mkdirSync(home);
+    const shell = this.terminal(home);
+    const names = [...Object.keys(SETTINGS), 'PATH', 'DOCKER_HOST', 'TMPDIR'];
+    const options = [
+      `ListenAddress=127.0.0.1 HostKey=${home}/key AuthorizedKeysFile=${publicKeyFile} StrictModes=no`,
+      `"SetEnv=COMPOSE_PROGRESS=plain ${names.map((name) => `${name}=$${name}`).join(' ')}"`,
+    ];
+    for (const line of [
+      `tar -xf ${DEBIAN} --wildcards ./usr/sbin/sshd './usr/lib/*/libwrap.so*'`,
+      `printf '%s\\n' 'admin:*:0:0::${home}:/bin/sh' 'sshd:*:65533:65533::/run/sshd:/bin/false' | cat /etc/passwd - >passwd`,
+      `mount --bind passwd /etc/passwd && mkdir /run/sshd && ssh-keygen -q -t ed25519 -N '' -f key`,
+      `printf '%s\\n' ${options.join(' ')} >config`,
+      `LD_LIBRARY_PATH=$(echo $PWD/usr/lib/*) $PWD/usr/sbin/sshd -f $PWD/config -E $PWD/log && until [ -s log ]; do sleep 0.1; done`,
+    ])
+      await shell.type(line);
+    return 'admin';
+  }
+
   async end(): Promise<void> {
     if (this.#uplink !== undefined) await end(this.#uplink);
     await this.#sandbox.end();

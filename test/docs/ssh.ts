@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Host } from './host.ts';
+import type { PodmanHost } from './podman.ts';
 
 export class SshUser {
   readonly folder: string;
@@ -35,6 +36,13 @@ export class SshUser {
     mkdirSync(join(host.root, home, '.ssh'), { recursive: true });
     appendFileSync(join(host.root, home, '.ssh/authorized_keys'), readFileSync(join(this.folder, 'key.pub')));
     this.#entries.set(name, `Host ${name}\n  Port ${port}\n  User ${user}\n`);
+    this.#save();
+  }
+
+  /** Lets this key in at a host with containers, as a user with the id of root. */
+  async allowAtEngine(name: string, host: PodmanHost): Promise<void> {
+    const user = await host.startSshd(join(this.folder, 'key.pub'));
+    this.#entries.set(name, `Host ${name}\n  Port 22\n  User ${user}\n`);
     this.#save();
   }
 

@@ -1,9 +1,17 @@
 /**
- * An operator moves the nodes of a fleet to another release and back, one at a time, with the commands that
- * people type.
+ * The nodes of a fleet move to another release and back, one at a time, as in the rollout of appliances.
  */
 import { execFile } from 'node:child_process';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -11,8 +19,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Secret } from '#protocol/base';
 import { PASSCODE } from '#protocol/registration';
 import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
+import { probeClient } from '../../src/operator/clients/readiness.ts';
+import { type RollingRestartOptions, rollingRestart } from '../../src/operator/rolling-restart.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
-import { holdfast, MAIN } from '../cli/holdfast.ts';
+import { parseEntry } from '../../src/protocol/fleet/entry.ts';
+import { MAIN } from '../cli/holdfast.ts';
 import { QUICK, TestFleet } from './fleet.ts';
 
 const PROJECT = join(import.meta.dirname, '../..');
@@ -47,39 +58,51 @@ const runsFrom = (node: string): string | undefined => {
     return undefined;
   }
 };
-const roll = (...options: readonly string[]) => {
-  const trusted = ['--entry', join(fleet.folder, 'fleet-entry.json'), '--authority', fleet.profile.caFile];
-  return holdfast(
-    'operator',
-    'roll',
-    ...trusted,
+
+async function roll(
+  change: (node: string) => Promise<unknown>,
+  options: Partial<RollingRestartOptions> = {},
+): Promise<string[]> {
+  const said: string[] = [];
+  const [listed] = parseEntry(readFileSync(join(fleet.folder, 'fleet-entry.json'), 'utf8').trim()).fleets;
+  await using client = probeClient(readFileSync(fleet.profile.caFile, 'utf8'));
+  await rollingRestart(listed!, {
+    only: undefined,
+    waitMs: 300_000,
+    client,
+    change: async (node) => void (await change(node)),
+    say: (line) => said.push(line),
     ...options,
-    '--',
-    process.execPath,
-    MAIN,
-    'dev',
-    'stop',
-    '{}',
-    '--dir',
-    fleet.folder,
-  );
-};
-const changeRelease = (...args: readonly string[]) =>
-  promisify(execFile)(join(PROJECT, 'scripts/change-release'), [...args, '--dir', fleet.folder]);
+  });
+  return said;
+}
+
+const dev = (main: string, ...args: readonly string[]) =>
+  promisify(execFile)(process.execPath, [main, 'dev', ...args, '--dir', fleet.folder]);
+const stop = (node: string) => dev(MAIN, 'stop', node);
+
+const changeRelease = (release: string, ...flags: readonly string[]) =>
+  roll(async (node) => {
+    await stop(node);
+    if (flags.includes('--heal'))
+      renameSync(join(fleet.folder, node, 'data'), join(fleet.folder, node, 'data-old'));
+    await dev(join(release, 'src/cli/main.ts'), 'start', node, ...flags);
+  });
 
 test('no node is taken down while another one does not vote', async () => {
-  const left = await roll('--wait', '20');
-  expect(left).toMatchObject({ code: 1, err: expect.stringContaining('node-1 does not vote') });
+  await expect(roll(stop, { waitMs: 20_000 })).rejects.toThrow('node-1 does not vote');
   expect(NODES.map(runsFrom)).toEqual([undefined, PROJECT, PROJECT]);
-  const refused = await roll('--only', 'node-2', '--wait', '1');
-  expect(refused).toMatchObject({ code: 1, err: expect.stringContaining('node-2 is left alone until then') });
+  await expect(roll(stop, { only: ['node-2'], waitMs: 1000 })).rejects.toThrow(
+    'node-2 is left alone until then',
+  );
   expect(NODES.map(runsFrom)).toEqual([undefined, PROJECT, PROJECT]);
 });
 
 test('all nodes move to another release and back, starting with one that was skipped, even over empty stores, and nothing is lost', async () => {
-  const { stdout, stderr } = await changeRelease(other);
-  expect(stdout).toContain('all nodes vote');
-  expect(stderr.match(/node-\d: all others vote/g)).toEqual(NODES.map((node) => `${node}: all others vote`));
+  const said = await changeRelease(other);
+  expect(said.join().match(/node-\d: all others vote/g)).toEqual(
+    NODES.map((node) => `${node}: all others vote`),
+  );
   expect(NODES.map(runsFrom)).toEqual([other, other, other]);
   await changeRelease(PROJECT, '--heal');
   expect(NODES.map(runsFrom)).toEqual([PROJECT, PROJECT, PROJECT]);

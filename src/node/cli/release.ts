@@ -55,7 +55,7 @@ export function releaseCommands(): Command {
     `
 Examples:
   holdfast release verify holdfast-0.10.0-linux-x64.tar --key /etc/holdfast/release-keys
-  holdfast release verify /opt/holdfast/0.10.0 --key example.org/holdfast-code+1b7e4b70+AXd...`,
+  holdfast release verify /opt/holdfast/current --key example.org/holdfast-code+1b7e4b70+AXd...`,
   );
 }
 

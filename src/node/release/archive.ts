@@ -61,6 +61,23 @@ export function packRelease(root: string, manifest: Manifest): Readable {
   return archive as unknown as Readable;
 }
 
+/** Copies a release's archive, with only its manifest and the files that have these paths. */
+export function filterArchive(from: Readable, paths: ReadonlySet<string>): Readable {
+  const [input, output] = [extract(), pack()];
+  const copy = async (): Promise<void> => {
+    from.on('error', (error) => input.destroy(error)).pipe(input as unknown as NodeJS.WritableStream);
+    for await (const entry of input) {
+      const { header } = entry;
+      if (header.name === MANIFEST_FILE || paths.has(header.name))
+        await pipeline(entry, output.entry(header));
+      else entry.resume();
+    }
+    output.finalize();
+  };
+  copy().catch((error: Error) => output.destroy(error));
+  return output as unknown as Readable;
+}
+
 export interface Entry {
   readonly path: string;
   readonly mode: number;

@@ -10,9 +10,16 @@ import { FleetView } from './fleet-view.ts';
 import { installNode } from './install-node.ts';
 import { installProgram } from './install-program.ts';
 import type { SourceFolder } from './local-folder.ts';
-import { hasWork, type MachinePlan, planMachines, refuseUnpermittedRelease } from './plan.ts';
+import {
+  hasWork,
+  inInstallationOrder,
+  type MachinePlan,
+  planMachines,
+  refuseUnpermittedRelease,
+} from './plan.ts';
 import { hasAddress, selectTargets } from './select-targets.ts';
 import { showPlan } from './show-plan.ts';
+import { describeUnreachable, withoutUnreachable } from './unreachable.ts';
 
 /**
  * @param names the machines to install. By default, all that the folder has.
@@ -25,22 +32,32 @@ export async function apply(
 ): Promise<number> {
   const targets = selectTargets(source.inventory, names, options);
   await using fleet = new FleetView(source.inventory);
-  await using connections = new AsyncDisposableStack();
-  const context: ApplyContext = { source, fleet, options };
-  const plans = await planMachines(context, targets.filter(hasAddress), connections);
-  showPlan(plans, options);
+  await using resources = new AsyncDisposableStack();
+  const requested: ApplyContext = { source, fleet, options };
+  const { plans, unreachable } = await planMachines(requested, targets.filter(hasAddress), resources);
+  const context = await withoutUnreachable(requested, unreachable);
+  const ordered = await inInstallationOrder(context, plans);
+  showPlan(ordered, options);
 
   const withoutAddress = targets.filter((target) => !hasAddress(target));
   for (const { name } of withoutAddress)
     say(`warning: ${name} is not installed, because the deployment file lacks machines.${name}.ssh`);
+  for (const machine of unreachable) say(`warning: ${describeUnreachable(machine)}`);
+  const skipped = [...withoutAddress, ...unreachable.map(({ target }) => target)].map(({ name }) => name);
 
-  const exitCode = options.dryRun ? EXIT.ok : await confirmAndInstall(context, plans);
-  if (exitCode === EXIT.ok && withoutAddress.length > 0) return EXIT.incomplete;
-  return exitCode;
+  if (options.dryRun) return skipped.length > 0 ? EXIT.incomplete : EXIT.ok;
+  return await confirmAndInstall(context, ordered, skipped);
 }
 
-/** @returns the exit code */
-async function confirmAndInstall(context: ApplyContext, plans: readonly MachinePlan[]): Promise<number> {
+/**
+ * @param skipped the machines that have no plan
+ * @returns the exit code
+ */
+async function confirmAndInstall(
+  context: ApplyContext,
+  plans: readonly MachinePlan[],
+  skipped: readonly string[],
+): Promise<number> {
   const { source, options } = context;
   // A host may have got its token by hand, or from another copy of this folder.
   for (const { host, changes } of plans) if (changes.token === 'installed') source.markDelivered(host.target);
@@ -50,13 +67,19 @@ async function confirmAndInstall(context: ApplyContext, plans: readonly MachineP
     print('Nothing is installed.');
     return EXIT.failure;
   }
-  const unfinished = await installMachines(context, plans);
-  if (unfinished.length > 0) {
-    say(`Not finished: ${unfinished.join(', ')}. Run this command again when the cause is mended.`);
-    return EXIT.waiting;
+  // Make room first, because an earlier run may have filled a disk.
+  for (const { host, releases, changes } of plans) {
+    await host.removeLeftovers(changes);
+    await releases?.removeUnused();
   }
-  if (plans.length > 0) print(`Up to date: ${plans.map(({ host }) => host.target.name).join(', ')}.`);
-  return EXIT.ok;
+  const unfinished = await installMachines(context, plans);
+
+  const finished = plans.map(({ host }) => host.target.name).filter((name) => !unfinished.includes(name));
+  if (finished.length > 0) print(`Up to date: ${finished.join(', ')}.`);
+  const left = [...unfinished, ...skipped];
+  if (left.length === 0) return EXIT.ok;
+  say(`Not finished: ${left.join(', ')}. Run this command again when the cause is mended.`);
+  return unfinished.length > 0 ? EXIT.waiting : EXIT.incomplete;
 }
 
 async function isConfirmed({ yes }: ApplyOptions): Promise<boolean> {

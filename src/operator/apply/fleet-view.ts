@@ -1,7 +1,8 @@
 /** Asks the nodes at their public addresses whether they serve. That needs no login and no secret. */
 import { HttpClient } from '#platform/http';
-import { INSTALLATION_PATH, installationPage } from '#platform/installation';
+import { INSTALLATION_PATH, type InstallationPage, installationPage } from '#platform/installation';
 import { decodeText } from '#protocol/api';
+import { fail } from '#protocol/base';
 import { parseBundle, parseSignedEntry } from '#protocol/trust';
 import { fetchReadiness } from '../clients/readiness.ts';
 import type { Inventory } from '../deployment/machines/inventory.ts';
@@ -41,6 +42,17 @@ export class FleetView {
     return readiness;
   }
 
+  async readyUrls(): Promise<string[]> {
+    const readiness = await this.readiness();
+    return this.#inventory.nodes.filter(({ name }) => readiness.get(name)).map(({ url }) => url);
+  }
+
+  /** Returns what the nodes that answer say about installations. */
+  async installationPages(): Promise<InstallationPage[]> {
+    const answers = await Promise.allSettled(this.#inventory.nodes.map(({ url }) => this.#readPage(url)));
+    return answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []));
+  }
+
   /** Whether a node serves an entry of the log that does not permit the release. A node refuses to start with that. */
   async forbidsRelease(): Promise<boolean> {
     const { nodes, fleet, measurement } = this.#inventory;
@@ -66,11 +78,15 @@ export class FleetView {
     }
   }
 
+  async #readPage(url: string): Promise<InstallationPage> {
+    const { status, body } = await this.#client.read(`${url}${INSTALLATION_PATH}`);
+    if (status !== 200) fail('unreachable', `status ${status}`);
+    return decodeText(installationPage, body.toString(), 'the answer');
+  }
+
   async #obstacleAt(url: string): Promise<string | undefined> {
     // Read the flag first. In the other order, a whole installation could fail between the two requests.
-    const { status, body } = await this.#client.read(`${url}${INSTALLATION_PATH}`);
-    if (status !== 200) return `answers with status ${status}`;
-    if (decodeText(installationPage, body.toString(), 'the answer').isInstalling) return 'is being installed';
+    if ((await this.#readPage(url)).isInstalling) return 'is being installed';
     const { ready, membership } = await fetchReadiness(`${url}/ready`, this.#client);
     if (ready) return undefined;
     return membership === 'voting' ? 'is not ready' : `is not ready (${membership})`;

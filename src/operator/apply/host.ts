@@ -5,14 +5,17 @@ import { fail } from '#protocol/base';
 import { formatChecksums } from '../deployment/machines/checksums.ts';
 import { TOKEN_FOLDERS } from '../deployment/machines/delivered-tokens.ts';
 import type { Target } from '../deployment/machines/inventory.ts';
+import { CHECK_SCRIPT } from '../deployment/release/program-files.ts';
 import type { MachineChanges } from './changes.ts';
 import type { LocalFolder } from './local-folder.ts';
 import { PENDING_FILE, SENT_FILE, STAGED_TOKEN_FILE } from './machine-state.ts';
 import { RemoteNode } from './remote-node.ts';
-import { quoted, type RemoteShell } from './remote-shell.ts';
+import { IDLE_SECONDS, quoted, type RemoteShell } from './remote-shell.ts';
 
 /** The folder for uploads, in the machine's copy of the folder. */
 const INCOMING = '.incoming';
+/** How long a run that has just ended may take to free its lock. */
+const LOCK_GRACE_SECONDS = 5;
 const DELETE_TOKEN_FILES = `rm -rf ${STAGED_TOKEN_FILE} ${TOKEN_FOLDERS.join(' ')}`;
 
 export class Host {
@@ -31,22 +34,54 @@ export class Host {
 
   /**
    * Takes the machine's lock, which lasts as long as the connection and any installer that it has started.
+   * @param waitSeconds how long to wait for it at most. The lock of a vanished laptop ends by itself.
    * @throws `overloaded` if somebody else has it
    */
-  async lock(): Promise<void> {
+  async lock(waitSeconds = 0): Promise<void> {
     const { name, remoteFolder } = this.target;
     const file = `/run/holdfast-apply${remoteFolder.replaceAll('/', '-')}.lock`;
-    const { status } = await this.#shell.run(`umask 022; exec 8>${file}; flock --wait 5 8`);
-    if (status !== 0) fail('overloaded', `${name}: another "holdfast deploy apply" is at work there`);
+    const take = async (seconds: number): Promise<boolean> => {
+      const { status } = await this.#shell.run(`umask 022; exec 8>${file}; flock --wait ${seconds} 8`);
+      return status === 0;
+    };
+    if (await take(LOCK_GRACE_SECONDS)) return;
+    const seconds = Math.min(waitSeconds, IDLE_SECONDS + LOCK_GRACE_SECONDS);
+    if (seconds > 0) {
+      say(`${name} is locked. If a run was interrupted there, its lock ends within two minutes.`);
+      if (await take(seconds)) return;
+    }
+    fail('overloaded', `${name}: another "holdfast deploy apply" is at work there`);
   }
 
-  /** Copies the files beside the machine's folder, and verifies them. Nothing reads them there. */
+  /**
+   * Has the machine's installer compare what runs with its folder. The installers of release 0.9 cannot do that.
+   * @returns a sentence for each difference
+   */
+  async check(): Promise<string[]> {
+    if (!this.folder.files.has(CHECK_SCRIPT)) return [];
+    // Docker warns on standard error, so that is read only after a failure.
+    const command = this.#installerCommand(['--check']);
+    const { status, output } = await this.#shell.run(`${command} 2>/dev/null || ${command}`);
+    const faults = output.split('\n').filter((line) => line !== '');
+    return status === 0 ? faults : [`its installer cannot check it: ${faults.at(-1)}`];
+  }
+
+  /** Removes what earlier runs have left: an unfinished upload, and archives that this run does not use. */
+  async removeLeftovers({ send }: MachineChanges): Promise<void> {
+    const { archives, files } = this.folder;
+    const unused = archives.filter((name) => !files.has(name) || send.includes(name));
+    await this.#shell.read(this.#removalCommand([INCOMING, ...unused]));
+  }
+
+  /**
+   * Copies the files beside the machine's folder, and verifies them. Nothing reads them there. Call `removeLeftovers`
+   * first. However the connection ends, the machine then removes the upload and the archives.
+   */
   async upload({ send }: MachineChanges): Promise<void> {
     const { remoteFolder } = this.target;
     const incoming = `${remoteFolder}/${INCOMING}`;
-    await this.#shell.read(
-      `mkdir -p ${remoteFolder} && chmod 0700 ${remoteFolder} && rm -rf ${incoming} && mkdir ${incoming}`,
-    );
+    await this.#shell.atExit(this.#removalCommand([INCOMING, ...this.folder.archives]));
+    await this.#shell.read(`mkdir -p ${remoteFolder} && chmod 0700 ${remoteFolder} && mkdir ${incoming}`);
     if (send.length === 0) return;
     await this.#shell.read(`(cd ${incoming} && mkdir -p -- ${foldersOf(send)})`);
     for (const path of send) await this.#shell.upload(this.folder.pathOf(path), `${incoming}/${path}`);
@@ -87,10 +122,14 @@ export class Host {
     return this.#shell.interact(this.#installerCommand(flags));
   }
 
-  /** Notes that the folder is installed, and deletes its copy of the token, which the node must never get again. */
+  /**
+   * Notes that the folder is installed. It deletes the archives, and the folder's copy of the token, which the node
+   * must never get again.
+   */
   async finish(): Promise<void> {
     await this.#runInFolder([
       DELETE_TOKEN_FILES,
+      ...this.folder.archives.map((name) => `rm -f ${name}`),
       `${this.#printChecksums} >${SENT_FILE}`,
       `rm -f ${PENDING_FILE}`,
     ]);
@@ -99,6 +138,10 @@ export class Host {
   /** A command that prints the checksums of the local folder. */
   get #printChecksums(): string {
     return `printf %s ${quoted(formatChecksums(this.folder.files))}`;
+  }
+
+  #removalCommand(names: readonly string[]): string {
+    return `rm -rf ${names.map((name) => `${this.target.remoteFolder}/${name}`).join(' ')}`;
   }
 
   #installerCommand(flags: readonly string[]): string {

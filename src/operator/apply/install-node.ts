@@ -2,6 +2,7 @@
 import { EXIT } from '#platform/output';
 import { fail } from '#protocol/base';
 import { type ApplyContext, installerFlags } from './context.ts';
+import { verifyInstalled } from './faults.ts';
 import { waitForStartup } from './node-startup.ts';
 import type { MachinePlan } from './plan.ts';
 import { waitForRestartTurn } from './restart-rules.ts';
@@ -21,7 +22,7 @@ export async function installNode(context: ApplyContext, plan: MachinePlan): Pro
   if (changes.token !== undefined) context.source.markDelivered(host.target);
   await runInstaller(context, plan);
   await host.finish();
-  const isUp = await waitForStartup(context, plan);
+  const isUp = (await waitForStartup(context, plan)) && (await verifyInstalled(context, host));
   if (isInstalled) await host.node.lowerFlag();
   return isUp;
 }

@@ -19,6 +19,8 @@ export interface NodeStatus {
   readonly state: NodeState;
   /** Whether the node is in service, or its core may still be. */
   readonly mayVote: boolean;
+  /** The release that the node says it runs, once it is ready. */
+  readonly measurement?: string | undefined;
 }
 
 export class RemoteNode {
@@ -37,6 +39,8 @@ export class RemoteNode {
     const { status, output } = await this.#runReadinessScript();
     const state = NODE_STATES[status as keyof typeof NODE_STATES] ?? 'unsettled';
     const [, membership] = /"membership":"(\w+)"/.exec(output) ?? [];
+    const [, measurement] = /"measurement":"(\w+)"/.exec(output) ?? [];
+    if (state === 'ready') return { state, mayVote: true, measurement };
     if (membership !== undefined && !output.includes('waits-for-store'))
       return { state, mayVote: membership === 'voting' };
     // A core keeps its membership while its server is down, and would lose it with a restart.

@@ -7,16 +7,26 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createReadStream, statSync } from 'node:fs';
 import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { say } from '#platform/output';
 import { fail, utf8 } from '#protocol/base';
 
-/** The remote shell ends after this long without a command, so that a vanished laptop does not keep its lock. */
-const IDLE_SECONDS = 120;
-const KEEP_ALIVE_MS = 30_000;
+/**
+ * The remote shell ends after this long without a command, or without a further chunk of a file, so that a vanished
+ * laptop does not keep its lock.
+ */
+export const IDLE_SECONDS = 120;
+const CHUNK_BYTES = 1 << 20;
+/** How long the remote shell gets to clean up and to free its lock, before the connection is cut. */
+const CLOSING_MS = 5000;
+/** With a jump host, the cause of a failure is some lines before ssh's last. */
+const REASON_LINES = 3;
 
 /** Runs its arguments as root. sudo cannot ask for a password, because the connection has no terminal. */
 const AS_ROOT = 'if [ "$(id -u)" = 0 ]; then exec "$@"; else exec sudo -n "$@"; fi';
 /** Each line of the input is a command in base64. `read` takes no byte beyond its line, so a file can follow it. */
-const READ_COMMANDS = `while line=$(timeout ${IDLE_SECONDS} sh -c "read -r l && echo \\$l"); do eval "$(echo "$line" | base64 -d)"; done`;
+const readCommands = (idleSeconds: number): string =>
+  `while line=$(timeout ${idleSeconds} sh -c "read -r l && echo \\$l"); do eval "$(echo "$line" | base64 -d)"; done`;
 
 export const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 
@@ -36,25 +46,36 @@ export class RemoteShell {
   /** Marks the end of a command's output. */
   readonly #marker = randomUUID();
   readonly #keepAlive: NodeJS.Timeout;
+  readonly #idleSeconds: number;
+  /** What ssh, and the remote shell itself, have written to standard error. */
+  readonly #messages: string[] = [];
   #isBusy = false;
-  #errors = '';
+  #hasAnswered = false;
 
-  constructor(destination: string) {
+  constructor(destination: string, idleSeconds = IDLE_SECONDS) {
     this.#destination = destination;
+    this.#idleSeconds = idleSeconds;
     const options = ['-T', '-o', 'ServerAliveInterval=30'];
-    this.#ssh = spawn('ssh', [...options, '--', destination, asRoot(READ_COMMANDS)]);
+    this.#ssh = spawn('ssh', [...options, '--', destination, asRoot(readCommands(idleSeconds))]);
     this.#closed = once(this.#ssh, 'close').catch(({ message }: Error) => {
-      this.#errors += message;
+      this.#messages.push(message);
     });
-    this.#ssh.stderr.on('data', (text: Buffer) => {
-      this.#errors += text;
+    // Show it at once, and also without the end of its line: a server may wait until the admin has visited an address.
+    this.#ssh.stderr.setEncoding('utf8').on('data', (text: string) => {
+      for (const line of text.match(/[^\r\n]+/g) ?? []) {
+        this.#messages.push(line);
+        say(`${destination}: ${line}`);
+      }
     });
     // A broken pipe also ends the output, and `#readResult` reports that with ssh's own words.
     this.#ssh.stdin.on('error', () => undefined);
     this.#lines = createInterface({ input: this.#ssh.stdout })[Symbol.asyncIterator]();
-    this.#keepAlive = setInterval(() => {
-      if (!this.#isBusy) this.#ssh.stdin.write('\n');
-    }, KEEP_ALIVE_MS).unref();
+    this.#keepAlive = setInterval(
+      () => {
+        if (!this.#isBusy) this.#ssh.stdin.write('\n');
+      },
+      (idleSeconds * 1000) / 4,
+    ).unref();
   }
 
   /**
@@ -77,6 +98,19 @@ export class RemoteShell {
     return output;
   }
 
+  /** As `read`, for a command with more output than the connection buffers. Its exit code is ignored. */
+  readLong(command: string): Promise<string> {
+    // Without the time limit, the write to a vanished laptop would block the shell, which has the lock.
+    return this.read(
+      `(output=$(${command}); printf %s "$output" | timeout ${this.#idleSeconds} cat) || exit`,
+    );
+  }
+
+  /** Has the shell run a command when it ends, for whatever cause but a power cut. It still has its lock then. */
+  async atExit(command: string): Promise<void> {
+    await this.run(`trap ${quoted(command)} EXIT; trap 'exit 1' HUP PIPE TERM`);
+  }
+
   /** @returns the text of a file, or undefined if it is missing or empty */
   async readFile(file: string): Promise<string | undefined> {
     const text = await this.read(`[ ! -e ${file} ] || cat ${file}`);
@@ -86,9 +120,16 @@ export class RemoteShell {
   /** Copies a file, with the time of its last change. The folder above `to` must exist. */
   async upload(from: string, to: string): Promise<void> {
     const { size, mtimeMs } = statSync(from);
-    // End the shell if the file cannot be written. Otherwise the shell would take the rest of it for commands.
+    // End the shell if a chunk does not come, or cannot be written. Otherwise it would take the rest for commands.
+    const receive = `timeout ${this.#idleSeconds} head -c $((left < ${CHUNK_BYTES} ? left : ${CHUNK_BYTES}))`;
+    const file = quoted(to);
     this.#send(
-      `head -c ${size} >${quoted(to)} || exit; touch -d @${Math.floor(mtimeMs / 1000)} ${quoted(to)}`,
+      [
+        `true >${file} || exit`,
+        `left=${size}`,
+        `while [ $left -gt 0 ]; do ${receive} >>${file} || exit; left=$((left - ${CHUNK_BYTES})); done`,
+        `touch -d @${Math.floor(mtimeMs / 1000)} ${file}`,
+      ].join('; '),
     );
     if (size > 0) await this.#sendBytes(from, size);
     await this.#readResult();
@@ -107,6 +148,7 @@ export class RemoteShell {
   async [Symbol.asyncDispose](): Promise<void> {
     clearInterval(this.#keepAlive);
     this.#ssh.stdin.end();
+    await Promise.race([this.#closed, sleep(CLOSING_MS, undefined, { ref: false })]);
     this.#ssh.kill();
     await this.#closed;
   }
@@ -131,10 +173,14 @@ export class RemoteShell {
       const { done, value: line } = await this.#lines.next();
       if (done) {
         await this.#closed;
-        fail('unreachable', `ssh ${this.#destination}: ${this.#errors.trim() || 'the connection has ended'}`);
+        const reason = this.#messages.slice(-REASON_LINES).join('; ') || 'the connection has ended';
+        // ssh passes on the exit code of the remote shell, which ends with 1 if it cannot write a file.
+        if (this.#hasAnswered && this.#ssh.exitCode === 1) fail('path', `${this.#destination}: ${reason}`);
+        fail('unreachable', `ssh ${this.#destination}: ${reason}`);
       }
       if (line.startsWith(this.#marker)) {
         this.#isBusy = false;
+        this.#hasAnswered = true;
         return { status: Number(line.slice(this.#marker.length)), output: lines.join('\n') };
       }
       if (line === '') continue;

@@ -9,6 +9,7 @@ import { HAND_OVER } from '../ceremony/plans/hand-over.ts';
 import { namesIn } from '../ceremony/plans/kind.ts';
 import { NEXT_SPARE } from '../ceremony/plans/next-spare.ts';
 import { REPLACE_SPARE } from '../ceremony/plans/replace-spare.ts';
+import { TLS_RENEWAL } from '../ceremony/plans/tls-renewal.ts';
 import { firstParameters } from '../deployment/ceremonies/first-ceremony.ts';
 import {
   custodyParameters,
@@ -18,6 +19,7 @@ import {
   siteNamed,
   spareParameters,
 } from '../deployment/ceremonies/later-ceremonies.ts';
+import { tlsKeyParameters } from '../deployment/certificates/tls-key.ts';
 import { copiesElsewhere } from '../deployment/custodians/old-copies.ts';
 import { hasGate, spareCeremony } from '../deployment/custody/spares.ts';
 import { DEPLOYMENT_FILE } from '../deployment/file/read.ts';
@@ -206,6 +208,13 @@ export function deployCommands(): Command {
       const elsewhere = copiesElsewhere(loaded.ceremonies, namesIn(parameters.tokens));
       if (elsewhere && !options.script && !options.check) print(`  * ${elsewhere}`);
     });
+  onNodes(
+    'tls-key <node>',
+    "replace the TLS key in a stopped node's token, and request its certificate",
+  ).action(async (node: string, options: Options) => {
+    const loaded = await load(options);
+    return hold(loaded, TLS_RENEWAL, tlsKeyParameters(loaded, node), options);
+  });
   for (const subcommand of [
     applyCommand(),
     ...buildCommands(),

@@ -4,7 +4,6 @@ import { account } from './operator/account.ts';
 import { evidence } from './operator/evidence.ts';
 import { page } from './operator/page.ts';
 import { publishCommands } from './operator/publish.ts';
-import { roll } from './operator/roll.ts';
 import { shares } from './operator/shares.ts';
 import { snapshotCommands } from './operator/snapshot.ts';
 
@@ -17,7 +16,6 @@ export function operatorCommands(): Command {
     shares(),
     ...snapshotCommands(),
     account(),
-    roll(),
   ])
     group.addCommand(command);
   return group.addHelpText(
@@ -26,7 +24,6 @@ export function operatorCommands(): Command {
 Examples:
   holdfast operator page
   holdfast operator shares --metrics http://127.0.0.1:9464
-  holdfast operator account --key ada.key --tenant acme --issuer https://login.acme.org --user carol --reason 'ticket 4711'
-  holdfast operator roll --entry fleet-entry.json -- ssh {} sudo /usr/local/sbin/turn-release 0.10.0`,
+  holdfast operator account --key ada.key --tenant acme --issuer https://login.acme.org --user carol --reason 'ticket 4711'`,
   );
 }

@@ -1,13 +1,10 @@
 /** Compares the revision that each machine reports as installed with the expected one. It logs in to no machine. */
-import type { Installation } from '#platform/installation';
-import { DAY_MS, isoSeconds } from '#protocol/base';
+import { type Installation, newestReport, REPORT_AGE_MAX_MS } from '#platform/installation';
+import { isoSeconds } from '#protocol/base';
 import { fetchInstallation, type InstallationAnswer } from '../clients/installation.ts';
 import { LOG_HOST } from '../deployment/layout.ts';
 import type { ExpectedMachine, ExpectedMachines } from '../deployment/machines/fleet-view.ts';
 import type { Report } from '../report.ts';
-
-/** The snapshot job and the publisher report daily. After this time, they have missed two reports. */
-const REPORT_AGE_MAX_MS = 2.5 * DAY_MS;
 
 /**
  * Checks all machines.
@@ -30,7 +27,7 @@ export async function checkMachines(
     const installed =
       machine.kind === 'node' || machine.kind === LOG_HOST
         ? ownAnswer(report, machine, answers.get(machine.name) ?? '')
-        : newestReport(
+        : reportedAnswer(
             report,
             machine,
             nodes.flatMap(({ name }) => answers.get(name) ?? []),
@@ -70,26 +67,27 @@ function ownAnswer(
 }
 
 /** Returns what a machine without a port has last told the nodes, or reports why that is unknown. */
-function newestReport(
+function reportedAnswer(
   report: Report,
   machine: ExpectedMachine,
   answers: readonly InstallationAnswer[],
 ): Installation | undefined {
   const subject = subjectOf(machine);
   const pages = answers.filter((answer) => typeof answer !== 'string');
-  const newest = pages
-    .flatMap(({ reports }) => reports?.[machine.kind] ?? [])
-    .toSorted((a, b) => a.atMs - b.atMs)
-    .at(-1);
+  const newest = newestReport(pages, machine.kind);
   if (newest !== undefined && Date.now() - newest.atMs < REPORT_AGE_MAX_MS) return newest;
 
   if (pages.length === 0) report.add('warning', subject, 'not compared: no node answers');
   else if (newest === undefined) {
-    const next = `${applyStep(machine)}. If it is up to date, it reports at its next daily run.`;
-    report.add(machine.isOptional ? 'warning' : 'error', subject, 'no node has a report of it', next);
+    report.add(
+      machine.isOptional ? 'warning' : 'error',
+      subject,
+      'no node has a report of it',
+      applyStep(machine),
+    );
   } else {
     const message = `it has not reported since ${isoSeconds(newest.atMs)}`;
-    report.add('error', subject, message, 'Check that its machine and its timer run.');
+    report.add('error', subject, message, `Check that its machine runs. Then ${applyStep(machine)}`);
   }
   return undefined;
 }

@@ -68,6 +68,13 @@ export async function sitesWithRecentSnapshot(
   );
 }
 
+/** Whether a spare has no snapshot, or only an overdue one. It is false if no node answers. */
+export async function isSnapshotDue(endpoints: readonly Endpoint[]): Promise<boolean> {
+  const sinceMs = Date.now() - KINDS.snapshotMs.days * DAY_MS;
+  const answers = await askAll(endpoints, '/snapshots', siteAges);
+  return siteNames(answers).some((name) => majorityTime(answers, name, (site) => site.snapshotMs) <= sinceMs);
+}
+
 const siteNames = (answers: readonly SiteAges[]): string[] =>
   [...new Set(answers.flat().map(({ name }) => name))].sort();
 

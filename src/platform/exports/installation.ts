@@ -10,6 +10,8 @@ export {
   installationPage,
   installationReports,
   isInstalling,
+  newestReport,
+  REPORT_AGE_MAX_MS,
   REPORTING_MACHINES,
   type ReleaseHistory,
   type ReportingMachine,

@@ -6,6 +6,7 @@
 import { createHash, createHmac } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { DAY_MS } from '#protocol/base';
 import * as v from '#protocol/schema';
 
 export const INSTALLATION_PATH = '/installation';
@@ -42,6 +43,20 @@ export const installationPage = v.object({
   releases: v.optional(releaseHistory),
 });
 export type InstallationPage = v.Output<typeof installationPage>;
+
+/** The snapshot job and the publisher report daily. After this time, they have missed two reports. */
+export const REPORT_AGE_MAX_MS = 2.5 * DAY_MS;
+
+/** Returns the newest report that any of these nodes has of a machine. */
+export function newestReport(
+  pages: readonly InstallationPage[],
+  machine: string,
+): (Installation & { readonly atMs: number }) | undefined {
+  return pages
+    .flatMap(({ reports }) => reports?.[machine] ?? [])
+    .toSorted((a, b) => a.atMs - b.atMs)
+    .at(-1);
+}
 
 export const checksumOf = (content: string | Uint8Array): string =>
   createHash('sha256').update(content).digest('hex');

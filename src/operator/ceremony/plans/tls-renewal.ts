@@ -35,6 +35,8 @@ import { type CeremonyKind, cardsOf, locationsOf, namesIn } from './kind.ts';
 import { asFacts, parametersParser } from './parameters.ts';
 import { existingFleetTemplate } from './templates.ts';
 
+export const TLS_RENEWAL = 'tls-renewal';
+
 const parameters = v.pipe(
   v.strictObject({ ...attendedParameters, entry: entryLine, nodes: v.list(existingNode, 1, 7) }),
   v.check((params) => hasDistinctParticipants(params), DISTINCT_PARTICIPANTS),
@@ -66,7 +68,7 @@ function tlsRenewal(value: unknown): Plan<CeremonyWorkspace> {
   const params = parse(value);
   const names = namesIn(params.nodes);
   return {
-    name: 'tls-renewal',
+    name: TLS_RENEWAL,
     title: `New TLS keys for ${names.join(', ')}: ${params.ceremony}`,
     participants: { ...params.people, custodians: params.custody.custodians },
     parameters: asFacts(params),
@@ -121,7 +123,7 @@ function renewalSteps(token: TlsRenewal['nodes'][number], { entry }: TlsRenewal)
 }
 
 export const tlsRenewalKind: CeremonyKind = {
-  name: 'tls-renewal',
+  name: TLS_RENEWAL,
   description: 'make new TLS keys and certificate requests for nodes of an existing fleet',
   plan: tlsRenewal,
   derive: (params, recorded) => ({ files: requestsOf(namesIn(parse(params).nodes), recorded) }),

@@ -8,7 +8,7 @@ import { location, NODE_KEYS } from '#hsm/config';
 import { fail, isoSeconds, toBase64url } from '#protocol/base';
 import { type EntryFleet, type EntryNode, type FleetEntry, parseEntry, requireKnown } from '#protocol/fleet';
 import * as v from '#protocol/schema';
-import { type Incarnation, parseSuccession, type Succession, verifySuccession } from '#protocol/spares';
+import { parseSuccession, type Succession, verifySuccession } from '#protocol/spares';
 import type { AttendedParameters } from '../participants.ts';
 import type { Facts, Step } from '../plan.ts';
 import { FIRST_FLEET } from '../plans/first-fleet.ts';
@@ -41,6 +41,8 @@ export const existingNode = v.strictObject({
   ceremony: v.optional(v.nonEmptyText(128)),
   /** The text of the node's newest succession file, if it has a spare. */
   succession: v.optional(v.string()),
+  /** The active token's position in that file. By default it is the one before the last, which is the spare. */
+  incarnation: v.optional(v.int(0)),
 });
 
 /** Reads a succession file. @throws `malformed`, `wrong-fleet`, `not-signed` */
@@ -75,12 +77,17 @@ type Keys = Pick<EntryNode, 'identityKey' | 'sealingKey'> & { readonly incarnati
 /** Finds the node of an `existingNode`, and the keys of its active token and of its spare. */
 export function tokensIn(
   entry: FleetEntry,
-  { name, succession: text }: { readonly name: string; readonly succession?: string | undefined },
+  {
+    name,
+    succession: text,
+    incarnation,
+  }: Pick<v.Output<typeof existingNode>, 'name' | 'succession' | 'incarnation'>,
 ): { node: EntryNode; active: Keys; spare?: Keys } {
   if (text === undefined) return { node: nodeIn(entry, name), active: nodeIn(entry, name) };
   const { node, succession } = successionIn(entry, text);
-  const [active, spare] = succession.incarnations.slice(-2) as [Incarnation, Incarnation];
-  return { node, active, spare };
+  const [active = fail('malformed', `${name} is no token of the fleet`), spare] =
+    succession.incarnations.slice(incarnation ?? -2);
+  return spare === undefined ? { node, active } : { node, active, spare };
 }
 
 /**

@@ -32,13 +32,23 @@ const RESTARTS: Readonly<Record<HostEffect, string>> = {
 const NO_HOST_CHANGES =
   'Nothing changes for hosts that have their last folder. Installing it again restarts nothing.';
 
+function applianceStep(deployment: Deployment): string {
+  const folder = shownPath(deployment, HOSTS);
+  const hosts = folder === HOSTS ? '' : ` --hosts ${folder}`;
+  return `Give each custodian a copy of ${folder}. For each node, run: holdfast appliance install NODE --key KEY${hosts}`;
+}
+
+/** Says how the nodes of a pinned fleet get an entry in which another fleet is added or retired. */
+export function newEntryStep(deployment: Deployment): string {
+  if (deployment.runtime !== 'appliance')
+    return `Install the folders of ${shownPath(deployment, HOSTS)}, at one host at a time.`;
+  return `${applianceStep(deployment)}\n    The entry is sealed, so the custodians unlock each node before you install the next.`;
+}
+
 /** Lists the steps for the nodes' hosts, other than those that `applySteps` lists. */
 export function hostSteps(deployment: Deployment, { hosts, changes }: Plan, isAll: boolean): string[] {
   const folder = shownPath(deployment, HOSTS);
-  if (deployment.runtime === 'appliance')
-    return [
-      `Give each custodian a copy of ${folder}. For each node, run: holdfast appliance install NODE --key KEY`,
-    ];
+  if (deployment.runtime === 'appliance') return [applianceStep(deployment)];
   if (isAll)
     return isOverSsh(deployment)
       ? []

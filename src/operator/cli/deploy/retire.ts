@@ -36,10 +36,11 @@ import {
 import { possibleQuorum, stopRisks } from '../../deployment/fleet-lineage/stop-risks.ts';
 import { successorRisks } from '../../deployment/fleet-lineage/successor-risks.ts';
 import type { SiteNode } from '../../deployment/hosts/node-access.ts';
-import { CLIENTS, HOSTS, shownPath } from '../../deployment/layout.ts';
+import { CLIENTS, shownPath } from '../../deployment/layout.ts';
 import { proposedRoots } from '../../deployment/logged/roots.ts';
 import { unfinishedRestore } from '../../deployment/restore/progress.ts';
 import { isPinned } from '../../deployment/snapshots/snapshots.ts';
+import { newEntryStep } from './host-steps.ts';
 import { publishStep, showNext } from './next-steps.ts';
 import { type AccessOptions, METRICS_HELP } from './snapshot.ts';
 import { type HoldOptions, hold, type LoadOptions, load, perform, requireReady } from './steps.ts';
@@ -104,6 +105,7 @@ export async function retire(options: RetireOptions): Promise<void> {
       await requireReady(context, RETIREMENT, parametersFor(left), options);
     print(`Keys left in fleet ${shortId(context)}: ${left}.`);
     print(`Now stop ${namesOf(context).join(', ')} for good. This command counts on until none answers.`);
+    if (deployment.runtime === 'appliance') print('For each, run: holdfast appliance stop NODE --key KEY');
     count = now(await countUntilStopped(fleet, left, options.abandon));
     // Check the new fleet again. Otherwise a machine that has lost its network would conclude that the old nodes
     // have stopped.
@@ -215,12 +217,11 @@ async function finish(lineage: FleetLineage): Promise<void> {
 function showRetired(lineage: FleetLineage): void {
   const { own, later } = lineage;
   const { deployment } = newestInService(lineage);
-  const hosts = later.map((member) => shownPath(member.deployment, HOSTS)).join(' and ');
   const hasRoot = proposedRoots(own.ceremonies).length > 0;
   showNext(`Fleet ${shortId(own)} is retired.`, [
-    isPinned(deployment)
-      ? `Install the folders of ${hosts}, at one host at a time.`
-      : publishStep(deployment),
+    ...(isPinned(deployment)
+      ? later.map((member) => newEntryStep(member.deployment))
+      : [publishStep(deployment)]),
     'Do that now: until then, nobody can create an account.',
     `Give users the folder ${shownPath(deployment, CLIENTS)}.`,
     "Disable this fleet's snapshot job, delete its snapshots, and erase its hosts' disks.",

@@ -23,6 +23,7 @@ import { CLIENTS, HOSTS, shownPath } from '../../deployment/layout.ts';
 import { requireSupportedRelease } from '../../deployment/release/supported.ts';
 import { hasSecretPerNode } from '../../deployment/snapshots/secrets.ts';
 import { isPinned } from '../../deployment/snapshots/snapshots.ts';
+import { newEntryStep } from './host-steps.ts';
 import { publishStep, showNext } from './next-steps.ts';
 import { type AccessOptions, METRICS_HELP, requireSites } from './snapshot.ts';
 import { load, writeFiles } from './steps.ts';
@@ -113,8 +114,12 @@ async function obstacleTo(
     for (const name of await outdatedSites(member))
       if (!without.includes(name)) folders.push(shownPath(member.deployment, `${HOSTS}/${name}`));
   if (folders.length === 0) return undefined;
+  const appliances = running.filter(({ deployment }) => deployment.runtime === 'appliance');
   const step = isPinned(own.deployment)
-    ? `Install these folders, at one host at a time:\n  ${folders.join('\n  ')}`
+    ? [
+        `Install these folders, at one host at a time:\n  ${folders.join('\n  ')}`,
+        ...appliances.map(({ deployment }) => newEntryStep(deployment)),
+      ].join('\n')
     : publishStep(own.deployment);
   return `Not all nodes know both fleets yet. ${step}\nIf an old node is lost, name it with --without.`;
 }

@@ -4,7 +4,9 @@ import { say } from '#platform/output';
 import { fail, HoldfastError } from '#protocol/base';
 import { Rollout } from '../../deployment/appliances/rollout.ts';
 import type { Context } from '../../deployment/ceremonies/later-ceremonies.ts';
+import type { Deployment } from '../../deployment/deployment.ts';
 import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/file/read.ts';
+import { publisherOf } from '../../deployment/fleet-lineage/links.ts';
 import { requireSameFleet } from '../../deployment/generate.ts';
 import { CLIENTS, OPERATOR } from '../../deployment/layout.ts';
 import { fetchSignedRoots, proposedRoots } from '../../deployment/logged/roots.ts';
@@ -62,10 +64,14 @@ export function upCommand(): Command {
     );
 }
 
+const hasOwnRoots = (deployment: Deployment): boolean =>
+  deployment.level === 'logged' && publisherOf(deployment) === deployment;
+
 async function bringUp(file: string, { signer, askCards, wait }: Attendance): Promise<void> {
   await wait(async () => rootObstacle(await load({ file })));
   const context = await load({ file });
-  const isLogged = context.deployment.level === 'logged';
+  // A successor is published by `deploy succeed`, from the first logged fleet's folder.
+  const isLogged = hasOwnRoots(context.deployment);
   await writeFiles(context);
   await new Rollout(context, signer, say).install();
   if (isLogged) {
@@ -81,7 +87,7 @@ async function bringUp(file: string, { signer, askCards, wait }: Attendance): Pr
 
 async function rootObstacle({ deployment, ceremonies }: Context): Promise<string | undefined> {
   requireSameFleet(deployment, ceremonies);
-  if (deployment.level === 'logged' && proposedRoots(ceremonies).length === 0)
+  if (hasOwnRoots(deployment) && proposedRoots(ceremonies).length === 0)
     fail('missing', 'no ceremony has signed a root yet: run "holdfast deploy root"');
   try {
     await fetchSignedRoots(deployment, ceremonies);

@@ -4,6 +4,7 @@ import { say } from '#platform/output';
 import { fail, HoldfastError, propertiesOf } from '#protocol/base';
 import { tryVerify } from '#protocol/statements';
 import { TAKE_OVER } from '../../ceremony/plans/take-over.ts';
+import { TLS_RENEWAL } from '../../ceremony/plans/tls-renewal.ts';
 import { ownAuthority } from '../certificates/certificates.ts';
 import { LOGGED_ROLES } from '../deployment.ts';
 import { isPublished, publisherOf } from '../fleet-lineage/links.ts';
@@ -15,8 +16,8 @@ import { requireSupportedRelease } from '../release/supported.ts';
 import { lacksSharedSecret } from '../snapshots/secrets.ts';
 import type { Context } from './later-ceremonies.ts';
 
-/** The ceremonies that activate a token with another TLS key, so that its node needs a new certificate. */
-const NEW_CERTIFICATE = [TAKE_OVER, 'replace-node'];
+/** The ceremonies that give a node another TLS key, so that it needs a new certificate. */
+const NEW_CERTIFICATE = [TAKE_OVER, 'replace-node', TLS_RENEWAL];
 
 /**
  * Refuses a ceremony if an input for the generated files is missing or invalid.

@@ -79,6 +79,12 @@ export function activeToken(context: Context, node: string) {
   );
 }
 
+/** Whether an active token is a SoftHSM on an appliance's disk, which no card opens from outside. */
+export function isInsideAppliance({ deployment, ceremonies }: Context, token: string): boolean {
+  const isSoftHsm = 'softhsm' in ceremonies.locationOf(token);
+  return deployment.runtime === 'appliance' && isSoftHsm && ceremonies.tpmCustodyOf(token) === undefined;
+}
+
 function installedFiles({ softHsms }: Context, node: string, token: string): string {
   const state = softHsms.get(node);
   const folder = state && join(state, INSTALLED_FILES, token);

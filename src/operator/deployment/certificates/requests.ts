@@ -4,6 +4,7 @@ import { isIPv6 } from 'node:net';
 import { parseCertificateRequest } from '#hsm/provisioning';
 import { loadX509, readText, writeAtomically } from '#platform/system';
 import { fail } from '#protocol/base';
+import { TLS_RENEWAL } from '../../ceremony/plans/tls-renewal.ts';
 import { hostOf } from '../../clients/https.ts';
 import type { SnapshotNode } from '../../fleet-snapshots/client.ts';
 import type { Site } from '../deployment.ts';
@@ -11,9 +12,18 @@ import type { Folder } from '../fleet-lineage/lineage.ts';
 import { CEREMONIES } from '../layout.ts';
 import { formerUrls, hasOtherHosts, hostsOf } from './addresses.ts';
 
-/** Returns the path of a site's renewed request. It is named after the token, because a spare has another TLS key. */
-const keptFile = ({ deployment, ceremonies }: Folder, site: string): string =>
-  deployment.at(`${CEREMONIES}/requests/${ceremonies.tokensOf(site).active}.csr`);
+/**
+ * Returns the path of a site's renewed request. It is named after the token and the number of its TLS key, because a
+ * request is for one key.
+ */
+function keptFile({ deployment, ceremonies }: Folder, site: string): string {
+  const { active } = ceremonies.tokensOf(site);
+  const renewals = ceremonies.all.filter(
+    ({ plan, verified }) => plan === TLS_RENEWAL && verified?.files[`${active}/tls.csr`] !== undefined,
+  );
+  const key = renewals.length === 0 ? '' : `.key-${renewals.length + 1}`;
+  return deployment.at(`${CEREMONIES}/requests/${active}${key}.csr`);
+}
 
 /** Returns the newest certificate request of a site's active token. */
 export function requestOf(folder: Folder, site: string): string {

@@ -3,10 +3,17 @@ import { existsSync, renameSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { readConfiguration, writeAtomically } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';
+import { namesIn } from '../../ceremony/plans/kind.ts';
 import { type LastCount, lastCount } from '../../ceremony/plans/retirement.ts';
 import { goneStepId } from '../../ceremony/steps/destroy-token.ts';
 import { attendedOf } from '../ceremonies/first-ceremony.ts';
-import { activeToken, type Context, ceremonyName, existing } from '../ceremonies/later-ceremonies.ts';
+import {
+  activeToken,
+  type Context,
+  ceremonyName,
+  existing,
+  isInsideAppliance,
+} from '../ceremonies/later-ceremonies.ts';
 import type { Deployment } from '../deployment.ts';
 import { CEREMONIES } from '../layout.ts';
 import type { Folder } from './lineage.ts';
@@ -52,6 +59,12 @@ export function retirementParameters(context: Context, lost: readonly string[], 
   const { deployment, ceremonies } = context;
   const all = tokensOf(context);
   const present = all.filter(({ name }) => !lost.includes(name));
+  const inside = present.filter(({ name, isSpare }) => !isSpare && isInsideAppliance(context, name));
+  if (inside.length > 0)
+    fail(
+      'configuration',
+      `no ceremony can reach a SoftHSM inside an appliance, so erase those hosts' disks when their nodes have stopped. Add --lost ${[...lost, ...namesIn(inside)].join(' ')}`,
+    );
   // If all tokens are lost, use their custodians anyway, because every ceremony must name custodians.
   const cards = (present.length > 0 ? present : all).map(({ name }) => ceremonies.custodyOf(name));
   const holdings = cards.map(({ token, role, shares }) => ({

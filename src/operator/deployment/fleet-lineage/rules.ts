@@ -20,10 +20,13 @@ export function requireCompatible({ all }: FleetLineage): void {
 
 function problemsOf(member: Member, earlier: Member): string[] {
   const { deployment } = member;
-  const { file, level, runtime } = earlier.deployment;
+  const { file, level } = earlier.deployment;
   const problems: string[] = [];
-  if ([runtime, deployment.runtime].includes('appliance'))
-    problems.push('succeeds: a fleet of appliances is replaced by hand: see docs/operate/upgrade.md');
+  // The root names each fleet in TPM custody, and hosts seal its witness, which a later deployment file does not have.
+  if ([...earlier.deployment.sites, ...deployment.sites].some(({ custody }) => custody === 'tpm'))
+    problems.push(
+      'succeeds: a fleet in TPM custody is replaced by hand: see docs/reference/manual-operation.md',
+    );
   if (deployment.level !== level && (level === 'logged' || earlier.state !== 'retired'))
     problems.push(`level: expected ${level}, as in ${file}`);
   const { witness, log, cosigners, standby, tokens } = deployment.logged ?? {};

@@ -39,6 +39,7 @@ import {
   within,
 } from '../layout.ts';
 import { signedRoots } from '../logged/roots.ts';
+import { releaseFiles } from '../release/program-files.ts';
 import { type Release, releaseKeyOf } from '../release/release.ts';
 import { withSnapshotSecret } from '../snapshots/secrets.ts';
 import { composeFiles } from './compose.ts';
@@ -150,8 +151,7 @@ export function hostFiles(
     node: `${site.name} of the fleet ${ceremonies.entry.fleets[0]?.fleet.id}`,
     replaced,
     stage,
-    release: `${release.version}-${release.measurement.slice(0, 12)}`,
-    sha256: release.sha256,
+    measurement: release.measurement,
     acme: deployment.tls.acme === undefined ? 'no' : 'yes',
     store_pin: site.storePin ?? 'never',
     ...RESTART_RULE,
@@ -159,7 +159,7 @@ export function hostFiles(
   return {
     ...common,
     ...installerFiles('install.sh', ceremonies, active, settings),
-    'release.tar': { copyOf: release.file },
+    ...releaseFiles(deployment, release).files,
     [NOTE_FILE]: release.note,
     [`etc/${RELEASE_KEYS}`]: `${releaseKeyOf(ceremonies)}\n`,
     'etc/tls.csr': request,

@@ -4,6 +4,7 @@ import { REMEDIES } from '#protocol/base';
 import { shareFileName } from '../../ceremony/cards/share-files.ts';
 import type { CeremonyHistory } from '../ceremonies/history.ts';
 import { deployFile, type Files } from '../layout.ts';
+import { sharedScripts } from '../release/program-files.ts';
 
 /**
  * Generates the installer's files.
@@ -26,7 +27,7 @@ export function installerFiles(
   return {
     'install.sh': deployFile(script),
     'install-common.sh': deployFile('install-common.sh'),
-    'install-revision.sh': deployFile('install-revision.sh'),
+    ...sharedScripts(),
     'ready.mjs': deployFile('ready.mjs'),
     'install.env': shellVariables(all),
   };

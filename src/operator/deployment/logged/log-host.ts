@@ -44,7 +44,7 @@ export function logHostFiles({ deployment, ceremonies }: Folder, release: Releas
       name: witness.log.vkey,
       stage: ceremonies.nextNumber,
       acme: acme ? 'yes' : 'no',
-      sha256: program.sha256,
+      measurement: program.measurement,
     }),
     ...program.files,
     ...within('service', service),

@@ -220,9 +220,11 @@ export function operatorConfig(
     witness: { url, operatorUrl: log.operatorUrl, authorityFile: authority && 'witness-ca.pem' },
     nodesAuthorityFile: newest.tls.caFile && path(newest.at(newest.tls.caFile)),
     ...(hasPublisher(members) && { sharedLog: true }),
-    // Keep permitting the releases that nodes still run, except for appliances, whose upgrade command lists the old
-    // image itself.
-    ...(members.every((member) => member.deployment.runtime !== 'appliance') && {
+    // Keep permitting the releases that nodes still run, unless all are appliances, whose upgrade command lists the
+    // old image itself.
+    ...(members.some(
+      ({ deployment, state }) => deployment.runtime !== 'appliance' && state !== 'retired',
+    ) && {
       keepRunningReleases: true,
     }),
     // Entries get the longest validity, so that custodians need to come only once a year.

@@ -57,7 +57,7 @@ export function publisherFiles(lineage: FleetLineage, release: Release): Files {
     ),
     tokens: tokens ? tokensName : '',
     evidence: evidenceDir,
-    sha256: program.sha256,
+    measurement: program.measurement,
   };
   return within(deployment.at(PUBLISHER), {
     ...within('etc', configFiles(first, members)),

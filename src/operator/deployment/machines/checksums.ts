@@ -20,7 +20,7 @@ export const parseChecksums = (text: string): Checksums =>
   );
 
 /**
- * Computes the checksums of generated files. It skips the release, whose checksum is in install.env, and tokens,
+ * Computes the checksums of generated files. It skips the release, whose measurement is in install.env, and tokens,
  * whose files change when they are used.
  */
 export function generatedChecksums(files: Files): Checksums {

@@ -23,6 +23,11 @@ export const machineSchema = v.object({
   remoteFolder,
   /** The folder on the machine in which deploy/install-revision.sh records the installed revision. */
   record: v.string(),
+  /**
+   * The link on the machine to the release that it runs (deploy/install-release.sh). Containers have none, and
+   * neither have the admins' folders of release 0.9, whose installers take only the whole archive.
+   */
+  releaseLink: v.optional(v.string()),
   /** The main configuration file: its path in the folder, and on the machine. */
   config: v.object({ generated: v.string(), installed: v.string() }),
   /** A node's active token. `isInFiles` is false if the token is entirely inside an HSM. */
@@ -66,6 +71,7 @@ function nodeMachine({ deployment, ceremonies }: Folder, { name, url }: Site): M
     isCompose,
     folder: `${HOSTS}/${name}`,
     record,
+    releaseLink: isCompose ? undefined : '/opt/holdfast/current',
     config: configIn(record, 'node.json'),
     token: { name: active, replaced, isInFiles: 'softhsm' in location || filesOf(location) !== undefined },
   };
@@ -81,7 +87,8 @@ function snapshotMachine({ deployment, ceremonies }: Folder): Machine {
   const isCompose = deployment.runtime === 'compose';
   const record = isCompose ? `${login.remoteFolder}/etc` : `/etc/holdfast-snapshot/${fleet}`;
   const config = configIn(record, 'snapshots.json');
-  return { ...login, kind: SNAPSHOT_JOB, isCompose, folder: SNAPSHOT_JOB, record, config };
+  const releaseLink = isCompose ? undefined : `/opt/holdfast-snapshot/${fleet}`;
+  return { ...login, kind: SNAPSHOT_JOB, isCompose, folder: SNAPSHOT_JOB, record, releaseLink, config };
 }
 
 function publisherMachine(deployment: Deployment): Machine {
@@ -92,6 +99,7 @@ function publisherMachine(deployment: Deployment): Machine {
     isCompose: false,
     folder: relative(deployment.folder, publisherOf(deployment).at(PUBLISHER)),
     record,
+    releaseLink: '/opt/holdfast-publisher/current',
     config: configIn(`${record}/etc`, 'operator.json'),
   };
 }
@@ -100,7 +108,8 @@ function logMachine(deployment: Deployment): Machine {
   const record = '/var/lib/holdfast-log/etc';
   const login = loginOf(deployment, LOG_HOST, deployment.logged?.log?.url);
   const config = configIn(record, 'witness.json');
-  return { ...login, kind: LOG_HOST, isCompose: false, folder: LOG_HOST, record, config };
+  const releaseLink = '/opt/holdfast-log/current';
+  return { ...login, kind: LOG_HOST, isCompose: false, folder: LOG_HOST, record, releaseLink, config };
 }
 
 /** Lists the machines for which `files` has an installer. Appliances and pods have none. */

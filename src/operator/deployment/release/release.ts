@@ -1,5 +1,4 @@
 /** Reads the release that a deployment file names, and finds its signature. */
-import { createHash } from 'node:crypto';
 import { createReadStream, existsSync, statSync } from 'node:fs';
 import { readImage } from '#appliance/image';
 import {
@@ -23,8 +22,6 @@ export interface Release {
   readonly version: string;
   readonly platform: string;
   readonly measurement: string;
-  /** The digest of the archive. It is empty for an appliance's image. */
-  readonly sha256: string;
 }
 
 /**
@@ -33,7 +30,7 @@ export interface Release {
  */
 export async function readRelease({ at, release, runtime, file: named }: Deployment): Promise<Release> {
   const file = at(release);
-  if (runtime === 'appliance') return { ...readImage(file), file, sha256: '' };
+  if (runtime === 'appliance') return { ...readImage(file), file };
   if (!statSync(file, { throwIfNoEntry: false })?.isFile())
     fail('configuration', `${named}: release: there is no file ${file}: "npm run release" builds it`);
   return readReleaseArchive(file);
@@ -44,13 +41,11 @@ export async function readRelease({ at, release, runtime, file: named }: Deploym
  * @throws `release-refused` if it is damaged
  */
 export async function readReleaseArchive(file: string): Promise<Release> {
-  const hash = createHash('sha256');
-  const stream = createReadStream(file).on('data', (chunk) => hash.update(chunk));
-  const { manifest: bytes, files } = await readArchive(stream);
+  const { manifest: bytes, files } = await readArchive(createReadStream(file));
   const manifest = parseManifest(bytes);
   checkEntries(files, manifest);
   const { version, platform } = manifest;
-  return { file, version, platform, measurement: measure(bytes), sha256: hash.digest('hex') };
+  return { file, version, platform, measurement: measure(bytes) };
 }
 
 export const releaseKeyOf = (ceremonies: CeremonyHistory): string => ceremonies.releaseKeys[0] ?? '';

@@ -13,7 +13,6 @@ import type { Deployment } from '../deployment.ts';
 import { serviceIn } from '../file/values.ts';
 import { cronJobFiles } from '../kubernetes/snapshot-job.ts';
 import {
-  deployFile,
   type Files,
   LOGIN_CA,
   PROJECT,
@@ -24,6 +23,7 @@ import {
 } from '../layout.ts';
 import { signedRoots } from '../logged/roots.ts';
 import { reportFile } from '../machines/reports.ts';
+import { releaseFiles, sharedScripts } from '../release/program-files.ts';
 import type { Release } from '../release/release.ts';
 import { hasSecretPerNode, missingSecretFiles, secretFileOf } from './secrets.ts';
 
@@ -49,13 +49,14 @@ export function snapshotJobFiles(
   const id = shortFleetId(ceremonies.fleetId);
   if (runtime === 'kubernetes') return { ...etc, ...cronJobFiles(deployment, id, Object.keys(etc)) };
   const folder = snapshots.to.startsWith('s3:') ? '' : join(snapshots.to, id);
+  const { files, measurement } = releaseFiles(deployment, release);
   return {
     ...etc,
     ...within('etc', reportFile(SNAPSHOT_JOB, [deployment])),
-    'install-revision.sh': deployFile('install-revision.sh'),
+    ...sharedScripts(),
     // No escaping is needed, because the schema allows no quote in a folder's name.
-    'install.env': `fleet='${id}'\nfolder='${folder}'\nsha256='${release.sha256}'\n`,
-    ...(runtime === 'compose' ? composeFiles(deployment, id, folder) : systemdFiles(deployment, release)),
+    'install.env': `fleet='${id}'\nfolder='${folder}'\nmeasurement='${measurement}'\n`,
+    ...(runtime === 'compose' ? composeFiles(deployment, id, folder) : { ...systemdFiles(), ...files }),
   };
 }
 
@@ -112,13 +113,9 @@ function dailyCheck(
   };
 }
 
-function systemdFiles({ runtime }: Deployment, release: Release): Files {
+function systemdFiles(): Files {
   const names = ['install.sh', 'holdfast-snapshot.service', 'holdfast-snapshot.timer'];
-  return {
-    ...Object.fromEntries(names.map((name) => [name, source(name)])),
-    // Appliances get no archive, because their release is an image. install.sh then asks for one.
-    ...(runtime === 'systemd' && { 'release.tar': { copyOf: release.file } }),
-  };
+  return Object.fromEntries(names.map((name) => [name, source(name)]));
 }
 
 function composeFiles({ image }: Deployment, id: string, folder: string): Files {

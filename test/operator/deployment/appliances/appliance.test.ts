@@ -16,28 +16,36 @@ import { confinedConfig, parseSettings } from '../../../../src/appliance/setting
 import { isEndorsed } from '../../../../src/appliance/tpm/endorsement.ts';
 import { checkForCustodian, findHost } from '../../../../src/operator/appliance/host-folder.ts';
 import { runCeremony } from '../../../../src/operator/ceremony/run/run.ts';
+import { retire } from '../../../../src/operator/cli/deploy/retire.ts';
+import * as steps from '../../../../src/operator/cli/deploy/steps.ts';
 import { firstParameters } from '../../../../src/operator/deployment/ceremonies/first-ceremony.ts';
 import { CeremonyHistory } from '../../../../src/operator/deployment/ceremonies/history.ts';
 import {
   enrolParameters,
   signParameters,
 } from '../../../../src/operator/deployment/ceremonies/later-ceremonies.ts';
+import { tlsKeyParameters } from '../../../../src/operator/deployment/certificates/tls-key.ts';
 import { readDeployment } from '../../../../src/operator/deployment/file/read.ts';
 import { template } from '../../../../src/operator/deployment/file/template.ts';
+import { saveSuccessor } from '../../../../src/operator/deployment/fleet-lineage/links.ts';
+import { retirementParameters } from '../../../../src/operator/deployment/fleet-lineage/retirement.ts';
 import { generate } from '../../../../src/operator/deployment/generate.ts';
 import { readRelease } from '../../../../src/operator/deployment/release/release.ts';
 import { freePorts } from '../../../../src/operator/local/ports.ts';
 import { plannedOf } from '../../../../src/operator/publish/open-context.ts';
 import * as v from '../../../../src/protocol/base/schema.ts';
 import { Secret } from '../../../../src/protocol/base/secret.ts';
+import { parseEntry } from '../../../../src/protocol/fleet/entry.ts';
 import { verifyP256 } from '../../../../src/protocol/registration/unlock.ts';
 import { auditImage } from '../../../../src/transparency/audit/attestation.ts';
 import { fetchFromAgent } from '../../../../src/transparency/auditor/sources.ts';
 import { SoftwareHost, smallImage, vendorCertificatesIn } from '../../../appliance/software-host.ts';
 import { holdfast, MAIN } from '../../../cli/holdfast.ts';
+import { printedBy } from '../../../cli/printed.ts';
 import { LAST_RELEASE } from '../../../compat/releases.ts';
 import { checkOut, isCommit } from '../../../e2e/earlier-releases.ts';
 import { refused } from '../../../refusal.ts';
+import { smallRelease } from '../../apply/small-releases.ts';
 import { ScriptedPrompter } from '../../ceremony/prompter.ts';
 import { example, save } from '../example.ts';
 
@@ -442,4 +450,38 @@ test('a host with new firmware is enrolled again, and the other nodes keep their
   const none = { measurements: [], evidence: [], attestations: [], successions: [] };
   const [published] = plannedOf({ ...none, transcript: transcript!, hosts: enrolled });
   expect(published?.nodes[0]?.host?.firmware).toBe((await enrol(one.url)).firmware);
+});
+
+test('a fleet of ordinary hosts succeeds the appliances, which get its entry, and are then retired', async () => {
+  const sites = example().sites.map((site: object, i: number) => ({
+    ...site,
+    name: `new-${i}`,
+    url: `https://new-${i}.example`,
+    spare: undefined,
+  }));
+  const successor = { ...example((name) => prompter.keyOf(name)), sites, succeeds: '../holdfast.yaml' };
+  const newFile = save(at('new'), successor);
+  cpSync((await smallRelease(folder, {}, '1.0.0')).file, at('new/release.tar'));
+  const next = await steps.load({ file: newFile });
+  await steps.hold(next, 'deployment', firstParameters(next.deployment, next.release, Date.now()), {
+    prompter,
+  });
+  const fleet = (await steps.load({ file: newFile })).ceremonies.fleetId;
+  saveSuccessor((await load()).deployment, { file: newFile, fleet, isKnown: true });
+  await generated();
+  await operator('install', 'node-1');
+  for (const name of ['Fay north', 'Gus north']) await give('node-1', name);
+  expect(one.pin).toBe(pin);
+  await custodianChecks();
+  const statesIn = (path: string) =>
+    parseEntry(readFileSync(at(`${path}/fleet-entry.json`), 'utf8')).fleets.map(({ state }) => state);
+  expect(statesIn('hosts/node-1/etc')).toEqual(['retiring', 'active']);
+
+  const context = await load();
+  const count = { left: 0, stopped: '2027-01-01T00:00:00Z' };
+  expect(() => tlsKeyParameters(context, 'node-1')).toThrow('no ceremony can make a key');
+  expect(() => retirementParameters(context, ['node-2'], count)).toThrow('Add --lost node-2 node-1 node-3');
+  await hold('4-retirement', retirementParameters(context, ['node-1', 'node-2', 'node-3'], count));
+  expect(await printedBy(() => retire({ file: context.deployment.file }))).toContain('is retired');
+  expect(statesIn('new/hosts/new-0/etc')).toEqual(['retired', 'active']);
 });
