@@ -28,7 +28,7 @@ fi
 remove_unused_releases
 has_node || { echo "$target is installed."; exit; }
 
-echo 'Waiting for the node. If it needs its PIN, the custodians now run: holdfast custodian give'
+echo 'Waiting for the node. If it needs its PIN, the custodians now run "holdfast custodian give".'
 for _ in $(seq 300); do
   why=$($link/node_modules/node-linux-*/bin/node "$here/ready.mjs" $config 2>&1) && { echo 'The node is installed, and ready.'; exit; }
   sleep 1
