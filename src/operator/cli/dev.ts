@@ -27,6 +27,7 @@ import {
   hostOption,
   moduleOption,
   nodesOption,
+  originOption,
   portsOption,
   showStepProgress,
 } from './dev/options.ts';
@@ -42,6 +43,7 @@ interface UpOptions extends Common {
   readonly ports?: number;
   readonly host?: string;
   readonly login?: string;
+  readonly origin?: string[];
   readonly webhook?: string | false;
   readonly guessDelays?: boolean;
   readonly pinned?: true;
@@ -68,6 +70,7 @@ export function devCommands(): Command {
         "also trust your own login from now on: JSON, as one of the nodes' tenants[].accountServices",
       ).conflicts('custody'),
     )
+    .addOption(originOption())
     .option('--webhook <url>', 'post notices to your backend from now on: https, or http to this machine')
     .option('--no-webhook', 'post them to the fleet\'s own service again, for "dev events"')
     .option(
@@ -175,6 +178,7 @@ Examples:
   holdfast dev up --nodes 3 --pinned --dir /tmp/fleet
   holdfast dev up --nodes 3 --module softhsm,opencryptoki,nss --dir /tmp/mixed
   holdfast dev up --nodes 3 --host 192.168.1.20 --login login.json
+  holdfast dev up --origin http://localhost:5173
   holdfast dev up --webhook http://127.0.0.1:8080/holdfast-events --guess-delays
   holdfast dev up --nodes 3 --appliance
   holdfast dev up --custody tpm --dir /tmp/rehearsal
@@ -193,6 +197,7 @@ async function up({
   ports,
   host,
   login,
+  origin,
   webhook,
   guessDelays,
   dir,
@@ -212,6 +217,7 @@ async function up({
       ...choices,
       address: host,
       loginFile: login && resolve(login),
+      origins: origin,
       webhook,
       guessDelays,
       mode,
@@ -219,10 +225,10 @@ async function up({
       report: showStepProgress,
     });
   }
-  if ([host, login, webhook, guessDelays].some((option) => option !== undefined))
+  if ([host, login, origin, webhook, guessDelays].some((option) => option !== undefined))
     fail(
       'configuration',
-      'a fleet in TPM custody takes neither --host nor --login, --webhook or --guess-delays',
+      'a fleet in TPM custody takes neither --host nor --login, --origin, --webhook or --guess-delays',
     );
   requireSoftwareTpm();
   // These modules are imported on demand, so that other fleets start sooner.

@@ -59,6 +59,21 @@ function parseAddress(text: string): string {
   );
 }
 
+export function originOption(): Option {
+  return new Option(
+    '--origin <url>',
+    'let the pages of your web app use the fleet from now on, such as http://localhost:5173; may be repeated',
+  ).argParser((text, earlier: string[] = []) => [...earlier, parseOrigin(text)]);
+}
+
+/** Takes the address of any page of the app, and returns its origin as browsers send it. */
+function parseOrigin(text: string): string {
+  const url = URL.parse(text);
+  if (url === null || !['http:', 'https:'].includes(url.protocol) || url.hostname.includes('*'))
+    throw new InvalidArgumentError("Expected your app's address, such as http://localhost:5173.");
+  return url.origin;
+}
+
 function parsePort(text: string): number {
   if (!/^\d{4,5}$/.test(text) || Number(text) < 1024 || Number(text) > 65_000)
     throw new InvalidArgumentError('Expected 1024 to 65000.');

@@ -228,8 +228,11 @@ function allowOrigin(
   response.setHeader('vary', 'origin');
   if (origin === undefined || !origins.includes(origin)) return;
   response.setHeader('access-control-allow-origin', origin);
-  response.setHeader('access-control-allow-methods', 'GET, POST');
-  response.setHeader('access-control-allow-headers', 'content-type, dpop');
+  response.setHeader('access-control-allow-methods', 'GET, POST, PUT, DELETE');
+  response.setHeader(
+    'access-control-allow-headers',
+    'authorization, content-type, dpop, range, x-amz-checksum-sha256',
+  );
   response.setHeader('access-control-expose-headers', 'dpop-nonce');
 }
 

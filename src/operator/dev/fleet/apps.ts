@@ -1,5 +1,5 @@
 /**
- * Adapts a development fleet to apps: writes a self-contained profile, and changes the tenant's settings for a
+ * Adapts a development fleet to apps: writes a self-contained profile, and changes the fleet's settings for a
  * trial.
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
@@ -9,6 +9,7 @@ import { writeAtomically } from '#platform/system';
 import { fail, jsonText, parseJsonFile, propertiesOf, refuseUnreadable } from '#protocol/base';
 import { FLEET_FILES } from '../../ceremony/steps/development-files.ts';
 import type { FleetLayout, Member } from '../../local/layout.ts';
+import { readAccountsConfig } from '../accounts/config.ts';
 import { stop } from './processes.ts';
 
 const APP_PROFILE = 'app-profile.json';
@@ -48,12 +49,14 @@ export function adviceForPhones(layout: FleetLayout): string {
   ].join('\n');
 }
 
-/** Settings of the fleet's tenant. They last until they are changed again. */
+/** Settings of a trial. They last until they are changed again. */
 export interface TrialSettings {
   /**
    * A file with one item for `tenants[].accountServices`. It is added, or replaces the item with the same issuer.
    */
   readonly loginFile?: string | undefined;
+  /** Web origins to add to those whose pages may use the nodes, the login and the storage. */
+  readonly origins?: readonly string[] | undefined;
   /** The URL to which the nodes post their notices. `false` selects the fleet's own account service. */
   readonly webhook?: string | false | undefined;
   /** Whether guesses are delayed as in production. */
@@ -61,16 +64,17 @@ export interface TrialSettings {
 }
 
 /**
- * Writes the settings into the configuration of every node. It stops the nodes whose configuration changes.
+ * Writes the settings into the configurations of the nodes and the account service. It stops those whose
+ * configuration changes.
  * @throws `configuration`, before it has changed anything
  */
 export async function applySettings(
   { nodes, accounts }: FleetLayout,
-  { loginFile, webhook, guessDelays }: TrialSettings,
+  { loginFile, origins, webhook, guessDelays }: TrialSettings,
 ): Promise<void> {
-  if ([loginFile, webhook, guessDelays].every((setting) => setting === undefined)) return;
+  if ([loginFile, origins, webhook, guessDelays].every((setting) => setting === undefined)) return;
   if (nodes.some(({ isAppliance }) => isAppliance))
-    fail('configuration', '--login, --webhook and --guess-delays need a fleet without appliances');
+    fail('configuration', '--login, --origin, --webhook and --guess-delays need a fleet without appliances');
   const service = loginFile === undefined ? undefined : readService(loginFile);
   if (service?.['issuer'] === accounts.url)
     fail('configuration', `${loginFile}: that is the issuer of the fleet's own login: choose another`);
@@ -85,14 +89,27 @@ export async function applySettings(
       // Leaving out `guessDelaysMs` gives a node the production delays.
       ...(guessDelays !== undefined && { guessDelaysMs: guessDelays ? undefined : [] }),
     };
-    const text = jsonText({ ...config, tenants: [changed, ...others] });
-    if (text === readFileSync(node.config, 'utf8')) continue;
-    requireValid(node, text);
-    // Stop the node before writing its configuration, so that an interrupted call leaves no node running with
-    // the old one.
-    await stop(node);
-    writeAtomically(node.config, text);
+    const listener = withOrigins(propertiesOf(config['public']), origins);
+    await reconfigure(node, { ...config, public: listener, tenants: [changed, ...others] }, readConfig);
   }
+  await reconfigure(accounts, withOrigins(readJson(accounts.config), origins), readAccountsConfig);
+}
+
+function withOrigins(config: Readonly<Record<string, unknown>>, added: readonly string[] = []): object {
+  if (added.length === 0) return config;
+  const listed = (config['origins'] ?? []) as string[];
+  return { ...config, origins: [...new Set([...listed, ...added])] };
+}
+
+/** @param read the member's reader of its configuration file, which throws if that is invalid */
+async function reconfigure(member: Member, config: object, read: (file: string) => unknown): Promise<void> {
+  const text = jsonText(config);
+  if (text === jsonText(readJson(member.config))) return;
+  requireValid(member, text, read);
+  // Stop the member before writing its configuration, so that an interrupted call leaves none running with the
+  // old one.
+  await stop(member);
+  writeAtomically(member.config, text);
 }
 
 /**
@@ -115,10 +132,10 @@ function readService(file: string): Record<string, unknown> {
   return service;
 }
 
-function requireValid({ config }: Member, text: string): void {
+function requireValid({ config }: Member, text: string, read: (file: string) => unknown): void {
   const draft = `${config}.new`;
   writeAtomically(draft, text);
   using cleanup = new DisposableStack();
   cleanup.defer(() => rmSync(draft));
-  readConfig(draft);
+  read(draft);
 }

@@ -128,7 +128,8 @@ async function relay(
   client: HttpClient,
   to: URL,
 ): Promise<void> {
-  const { host: _, origin: __, ...headers } = request.headers;
+  // The header `origin` goes along, so the node decides which other pages may read its answer.
+  const { host: _, ...headers } = request.headers;
   const closed = new AbortController();
   response.on('close', () => closed.abort());
   try {
