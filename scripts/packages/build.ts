@@ -21,6 +21,7 @@ import { basename, dirname, join } from 'node:path';
 import { buildFleetPage, buildVerifyPage } from '../pages/build.ts';
 import { buildVaultPage } from '../pages/vault.ts';
 import { writeReference } from '../reference/write.ts';
+import { addArgon2idWorker } from './argon2id.ts';
 import { bundleProgram, ON_ITS_OWN } from './bundle.ts';
 import { bundleEmbedded, EMBEDDED } from './embedded.ts';
 import { withLinked } from './link.ts';
@@ -68,6 +69,7 @@ export function buildPackage(
   // `holdfast deploy` copies it to the hosts.
   if (plan.program !== undefined)
     execFileSync(join(sources, 'scripts/install-launcher'), [join(folder, 'share/launcher')]);
+  addArgon2idWorker(pageSources, folder);
   if (plan.hasEmbedded) writeFileSync(join(folder, EMBEDDED), withLinked(pageSources, bundleEmbedded));
   if (plan.program === undefined) writeReference(plan, folder, join(folder, 'api'));
   if (plan.hasPages) buildPages(pageSources, join(folder, 'share'));

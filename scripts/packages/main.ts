@@ -1,9 +1,11 @@
 /**
- *   npm run packages -- [--out DIR | --unpacked DIR]
+ *   npm run packages -- [--out DIR] [--only NAME]
+ *   npm run packages -- --unpacked DIR
  *
  * Builds the npm packages: DIR/holdfast-client-VERSION.tgz, holdfast-verify-VERSION.tgz and
  * holdfast-VERSION.tgz. The same sources give the same bytes on every machine. It does not publish them: use
- * `npm publish FILE`. With --unpacked it builds only `holdfast`, into an empty folder.
+ * `npm publish FILE`. With --only it builds the package of that name. With --unpacked it builds only `holdfast`,
+ * into an empty folder.
  */
 import { createHash } from 'node:crypto';
 import { mkdtempDisposableSync, readFileSync } from 'node:fs';
@@ -14,7 +16,11 @@ import { buildPackage, packPackage } from './build.ts';
 import { type PackagePlan, packages, planOf } from './packages.ts';
 
 const { values } = parseArgs({
-  options: { out: { type: 'string', default: 'dist' }, unpacked: { type: 'string' } },
+  options: {
+    out: { type: 'string', default: 'dist' },
+    only: { type: 'string' },
+    unpacked: { type: 'string' },
+  },
 });
 
 function pack(plan: PackagePlan): void {
@@ -26,5 +32,6 @@ function pack(plan: PackagePlan): void {
   process.stdout.write(`${JSON.stringify({ name: plan.name, file, sha256 })}\n`);
 }
 
-if (values.unpacked === undefined) packages.forEach(pack);
+if (values.only !== undefined) pack(planOf(values.only));
+else if (values.unpacked === undefined) packages.forEach(pack);
 else buildPackage(planOf('holdfast'), resolve(values.unpacked));

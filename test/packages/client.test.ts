@@ -16,6 +16,7 @@ import { buildPackage, packPackage } from '../../scripts/packages/build.ts';
 import { planOf } from '../../scripts/packages/packages.ts';
 import { launchBrowsers } from '../../scripts/pages/browser.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
+import { holdfastJson } from '../cli/holdfast.ts';
 import { backupsDocument } from '../client/backups/sample.ts';
 import { codeBlocks } from '../docs/pages.ts';
 import { TestFleet } from '../e2e/fleet.ts';
@@ -246,20 +247,19 @@ describe('a program that uses the client package', () => {
   });
 
   it("runs the manual's first sample in a Vite page, with the manual's settings", async () => {
-    const blocks = codeBlocks('docs/integrate/platforms.md', 'js');
-    const [config = '', relayed] = blocks.filter((code) => code.includes('relay'));
-    const sample = firstSample()
-      .replace(/^import .*node:fs.*$/m, '')
-      .replace(/(?<=const profile = ).*/, `PROFILE;\n${relayed}`)
-      .replace("process.env['NAME']", "'in-vite'")
-      .replace('await fetch(', 'await relayed(')
-      .replace('login, userId }', 'login, userId, fetch: relayed }')
-      .replace('console.log', 'document.title = ');
-    writeFileSync(join(project, 'vite.config.js'), config);
-    writeFileSync(join(project, 'page.ts'), sample);
-    writeFileSync(join(project, 'index.html'), '<script type="module" src="/page.ts"></script>');
     const [port] = await freePorts(1);
     const url = `http://127.0.0.1:${port}`;
+    await holdfastJson('dev', 'up', '--pinned', '--dir', fleet.folder, '--origin', url);
+    const profile = readFileSync(join(fleet.folder, 'app-profile.json'), 'utf8');
+    const [relayed] = codeBlocks('docs/integrate/platforms.md', 'js');
+    const sample = firstSample()
+      .replace(/^import .*node:fs.*$/m, '')
+      .replace(/(?<=const profile = ).*/, () => `${profile};\n${relayed}`)
+      .replace("process.env['NAME']", "'in-vite'")
+      .replace('login, userId }', 'login, userId, fetch: relayed }')
+      .replace('console.log', 'document.title = ');
+    writeFileSync(join(project, 'page.ts'), sample);
+    writeFileSync(join(project, 'index.html'), '<script type="module" src="/page.ts"></script>');
     const args = [join(BIN, 'vite'), '--host', '127.0.0.1', '--port', `${port}`];
     const vite = spawn(process.execPath, args, { cwd: project, stdio: ['ignore', 'ignore', 'inherit'] });
     const browser = await launchBrowsers();

@@ -3,6 +3,7 @@ import { Argon2Type, Argon2Version } from '@phi-ag/argon2';
 import { assert } from '#protocol/base';
 import { type Argon2id, HARDENED_BYTES, portableArgon2id } from '#protocol/client';
 import { inlineArgon2id } from '../../vault/low-level/inline-argon2id.ts';
+import { loadModule } from './argon2id-module.ts';
 
 type Given = Parameters<Argon2id>;
 
@@ -16,8 +17,7 @@ interface Reference {
 
 /** Calls the package's WebAssembly module directly, because its wrapper accepts only text as a password. */
 async function withSimd(...[password, salt, { memoryKiB, passes, parallelism }]: Given): Promise<Uint8Array> {
-  const response = await fetch(new URL('@phi-ag/argon2/argon2.wasm', import.meta.url));
-  const { instance } = await WebAssembly.instantiate(await response.arrayBuffer());
+  const { instance } = await WebAssembly.instantiate(await loadModule());
   const c = instance.exports as unknown as Reference;
   c._initialize();
   // Create a new view each time, because growing the memory invalidates the old one.

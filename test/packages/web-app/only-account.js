@@ -1,0 +1,4 @@
+/** An app that uses only the account. */
+import { openAccount } from './account.js';
+
+globalThis.openAccount = openAccount;
