@@ -26,7 +26,7 @@
 #   scripts/setup.sh --hosts      also systemd-nspawn, podman and, as root, a Debian for them to run; no server is started or left
 #   scripts/setup.sh --scanner    also osv-scanner where micromamba can install it, for scripts/vulnerabilities
 #   scripts/setup.sh --restic     also conda-forge's restic where micromamba can install it, for the benchmark of histories
-#   scripts/setup.sh --packages   also what tests the npm packages: Node 22, Deno, Hermes, better-sqlite3
+#   scripts/setup.sh --packages   also what tests the npm packages: Node 22, Deno, Hermes, webpack, better-sqlite3
 #   scripts/setup.sh --reference  also TypeDoc, for the API reference in the npm packages and the site
 #   scripts/setup.sh --mutants    also StrykerJS, for `npm run mutants`
 #   scripts/setup.sh --site       also VitePress and Mermaid, for `npm run site`
@@ -448,8 +448,7 @@ from_go_modules() {
 }
 
 from_registries() {
-  [ $package_tools = no ] || install_apart 'Node 22, npm 11, Deno and Hermes' scripts/packages/tools .package-tools
-  [ $package_tools = no ] || install_apart React examples/react .react
+  [ $package_tools = no ] || install_apart 'Node 22, npm 11, Deno, Hermes and webpack' scripts/packages/tools .package-tools
   [ $reference = no ] || install_apart TypeDoc scripts/reference .reference
   [ $mutants = no ] || install_apart StrykerJS scripts/mutants .mutants
   [ $site = no ] || install_apart 'VitePress and Mermaid' scripts/site .site

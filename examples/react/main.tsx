@@ -1,34 +1,35 @@
-/** Opens the account against a trial fleet. Your app has its own profile and login, and needs no relay. */
-import { HoldfastError, type LoginRequest, openBackupAccount } from '@holdfast/client';
+/** Shows the sign-in, or the app of the user who is signed in. Your app has its own login. */
 import { createRoot } from 'react-dom/client';
-import { BackupSettings } from './backup-settings.tsx';
+import { App } from './app.tsx';
+import { openSession } from './session.ts';
 
-declare const PROFILE: object;
-declare const LOGIN_SERVER: string;
-
-const user = new URLSearchParams(location.search).get('user') ?? 'dana';
-const relayed = (url: string, init?: RequestInit) => fetch(url.replace(/^https?:\//, ''), init);
-
-async function login({ nonce }: LoginRequest): Promise<string> {
-  const response = await relayed(`${LOGIN_SERVER}/login?${new URLSearchParams({ user, nonce })}`);
-  if (response.ok) return response.text();
-  const code = response.status === 401 ? 'pass-refused' : 'account-service-away';
-  throw new HoldfastError(code, `login: HTTP ${response.status}`);
+function SignIn() {
+  function signIn(data: FormData) {
+    localStorage.setItem('user', String(data.get('user')));
+    location.reload();
+  }
+  return (
+    <main>
+      <h1>Notes</h1>
+      <form className="row" action={signIn}>
+        <label>
+          User name
+          <input name="user" pattern="[a-z0-9]{1,32}" autoCapitalize="off" required />
+        </label>
+        <button type="submit">Sign in</button>
+      </form>
+      <p className="hint">Any name of lower-case letters and digits will do. This trial has no passwords.</p>
+    </main>
+  );
 }
 
-const account = openBackupAccount({
-  profile: PROFILE,
-  userId: user,
-  login,
-  passkeys: {
-    relyingParty: { id: location.hostname, name: 'Example' },
-    user: { name: user, displayName: user },
-  },
-  // Your app asks for a fresh sign-in here. The trial's login has no passwords, so the name stands in for one.
-  verifyPerson: () => prompt('Sign in again: what is your user name?') === user,
-  fetch: relayed,
-  // So that you can try a reset. The default is a week.
-  policy: { coolingOffSeconds: 15 },
-});
+// Follow a sign-in or a sign-out in another tab.
+addEventListener('storage', ({ key }) => key === 'user' && location.reload());
 
-createRoot(document.getElementById('root') as HTMLElement).render(<BackupSettings account={account} />);
+const root = createRoot(document.getElementById('root') as HTMLElement);
+const user = localStorage.getItem('user');
+try {
+  root.render(user === null ? <SignIn /> : <App session={await openSession(user)} />);
+} catch (error) {
+  root.render(<main role="alert">Your notes cannot be opened. {String(error)}</main>);
+}

@@ -53,9 +53,18 @@ it.each([
 it.each([
   '.ci/nightly',
   '.ci/run',
-  ...['bare', 'ceremony', 'demo', 'fleet', 'image', 'sanitize', 'setup.sh', 'test', 'trial-release'].map(
-    (name) => `scripts/${name}`,
-  ),
+  ...[
+    'bare',
+    'ceremony',
+    'demo',
+    'fleet',
+    'image',
+    'notes',
+    'sanitize',
+    'setup.sh',
+    'test',
+    'trial-release',
+  ].map((name) => `scripts/${name}`),
 ])('%s --help needs nothing that would have to be installed', (script) => {
   const { status, stdout, stderr } = runOn({ programs: ['dirname', 'sed'] }, script, '--help');
   expect({ status, stderr }).toEqual({ status: 0, stderr: '' });

@@ -1,10 +1,11 @@
 /** The forms of the backup settings. They only collect what the person enters. */
-import type {
-  AccountState,
-  BackupAccount,
-  ExtraMethod as Extra,
-  FirstMethod,
-  UnlockMethod,
+import {
+  type AccountState,
+  type BackupAccount,
+  type ExtraMethod,
+  type FirstMethod,
+  printedKeyOf,
+  type UnlockMethod,
 } from '@holdfast/client';
 import encodeQR from 'qr';
 import { useState } from 'react';
@@ -48,14 +49,34 @@ export function SecretForm({
   );
 }
 
-/** Asks for a new passcode, and shows the recovery code that is saved with it. */
-export function PasscodeAndCode({
+/** Shows a new key, and has the person type it back. */
+export function NewPrintedKey({
   account,
-  action,
   onChosen,
 }: {
   account: BackupAccount;
-  action: string;
+  onChosen: (key: { printedKey: string }) => unknown;
+}) {
+  const [key] = useState(() => account.newPrintedKey());
+  return (
+    <>
+      <p>Write this key down, and keep it safe. You need it to open your backups on another device.</p>
+      <code>{key}</code>
+      <SecretForm
+        label="Type the key from your copy"
+        action="Save"
+        onEntered={(printedKey) => onChosen({ printedKey })}
+      />
+    </>
+  );
+}
+
+/** Asks for a new passcode, and shows the recovery code that is saved with it. */
+export function PasscodeAndCode({
+  account,
+  onChosen,
+}: {
+  account: BackupAccount;
   onChosen: (methods: { passcode: string; recoveryCode: string }) => unknown;
 }) {
   const [recoveryCode] = useState(() => account.newRecoveryCode());
@@ -66,58 +87,58 @@ export function PasscodeAndCode({
       <SecretForm
         label="New passcode"
         isPasscode
-        action={action}
+        action="Save"
         onEntered={(passcode) => onChosen({ passcode, recoveryCode })}
       />
     </>
   );
 }
 
+/** Lets the person choose a method before it shows a code, because each code that they see must work. */
 export function ChooseMethod({
   account,
   onChosen,
+  onPasscode,
+  offersCode = true,
 }: {
   account: BackupAccount;
-  onChosen: (method: FirstMethod) => unknown;
+  onChosen: (method: ExtraMethod) => unknown;
+  /** Without it, no passcode is offered. */
+  onPasscode?: (methods: FirstMethod) => unknown;
+  offersCode?: boolean;
 }) {
-  return (
-    <>
-      <PasscodeAndCode account={account} action="Turn on" onChosen={onChosen} />
-      <h3>Or without a passcode</h3>
-      <ExtraMethod account={account} onChosen={onChosen} />
-    </>
-  );
-}
-
-export function ExtraMethod({
-  account,
-  onChosen,
-}: {
-  account: BackupAccount;
-  onChosen: (method: Extra) => unknown;
-}) {
+  const [wantsPasscode, setWantsPasscode] = useState(false);
   const [recoveryCode, setCode] = useState<string>();
+  if (wantsPasscode && onPasscode) return <PasscodeAndCode account={account} onChosen={onPasscode} />;
   if (recoveryCode !== undefined)
     return (
       <section>
         <p>Write this recovery code down, and keep it safe.</p>
         <code>{recoveryCode}</code>
-        <button type="button" onClick={() => onChosen({ recoveryCode })}>
+        <button type="button" className="primary" onClick={() => onChosen({ recoveryCode })}>
           I have saved it
         </button>
       </section>
     );
   return (
     <section>
+      <p>How do you want to unlock your backups on another device?</p>
+      {onPasscode && (
+        <button type="button" className="primary" onClick={() => setWantsPasscode(true)}>
+          Choose a passcode
+        </button>
+      )}
       <button
         type="button"
         onClick={() => onChosen({ passkeyName: `Passkey of ${new Date().toLocaleString()}` })}
       >
         Create a passkey
       </button>
-      <button type="button" onClick={() => setCode(account.newRecoveryCode())}>
-        Create a recovery code
-      </button>
+      {offersCode && (
+        <button type="button" onClick={() => setCode(account.newRecoveryCode())}>
+          Create a recovery code
+        </button>
+      )}
     </section>
   );
 }
@@ -163,11 +184,14 @@ export function Unlock({
   );
 }
 
-export function PrintedKey({ account }: { account: BackupAccount }) {
+export function ShowKey({ account }: { account: BackupAccount }) {
   const [key, setKey] = useState<string>();
   if (key === undefined)
     return (
-      <button type="button" onClick={() => account.exportKey().then(setKey)}>
+      <button
+        type="button"
+        onClick={() => account.exportKey().then((found) => setKey(found && printedKeyOf(found)))}
+      >
         Show my key
       </button>
     );
@@ -177,10 +201,11 @@ export function PrintedKey({ account }: { account: BackupAccount }) {
         Hide my key
       </button>
       <img
+        className="qr"
         alt="Your key as a QR code"
         src={`data:image/svg+xml,${encodeURIComponent(encodeQR(key, 'svg'))}`}
       />
-      <code>{key.replace(/.{4}(?!$)/g, '$& ')}</code>
+      <code>{key}</code>
       <figcaption>
         Anybody with this key can open your backups, even without our service. Print it again after you have
         reported a lost device.
