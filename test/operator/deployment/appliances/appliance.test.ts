@@ -4,7 +4,7 @@
  */
 import { execFile, execFileSync } from 'node:child_process';
 import { generateKeyPairSync, randomBytes, X509Certificate } from 'node:crypto';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -459,20 +459,25 @@ test('a fleet of ordinary hosts succeeds the appliances, which get its entry, an
     url: `https://new-${i}.example`,
     spare: undefined,
   }));
-  const successor = { ...example((name) => prompter.keyOf(name)), sites, succeeds: '../holdfast.yaml' };
+  // Other people, because a prompter keeps only the newest cards of each name.
+  const others = new ScriptedPrompter();
+  const successor = { ...example((name) => others.keyOf(name)), sites, succeeds: '../holdfast.yaml' };
+  mkdirSync(at('new'));
   const newFile = save(at('new'), successor);
   cpSync((await smallRelease(folder, {}, '1.0.0')).file, at('new/release.tar'));
   const next = await steps.load({ file: newFile });
   await steps.hold(next, 'deployment', firstParameters(next.deployment, next.release, Date.now()), {
-    prompter,
+    prompter: others,
   });
   const fleet = (await steps.load({ file: newFile })).ceremonies.fleetId;
   saveSuccessor((await load()).deployment, { file: newFile, fleet, isKnown: true });
   await generated();
-  await operator('install', 'node-1');
-  for (const name of ['Fay north', 'Gus north']) await give('node-1', name);
+  const installed = await operator('install', 'node-1');
+  expect(installed.code, installed.err).toBe(0);
+  expect(one.pin).toBeUndefined();
+  expect(await give('node-1', 'Fay north')).toContain('1 of 2 have come');
+  expect(await give('node-1', 'Gus north')).toContain('has its PIN');
   expect(one.pin).toBe(pin);
-  await custodianChecks();
   const statesIn = (path: string) =>
     parseEntry(readFileSync(at(`${path}/fleet-entry.json`), 'utf8')).fleets.map(({ state }) => state);
   expect(statesIn('hosts/node-1/etc')).toEqual(['retiring', 'active']);
