@@ -38,7 +38,7 @@ async function faultsOnMachine({ source }: ApplyContext, host: Host): Promise<st
   return [...faults, ...releaseFaults(await host.node.status(), source.inventory.measurement)];
 }
 
-export function releaseFaults({ measurement }: Pick<NodeStatus, 'measurement'>, planned: string): string[] {
+function releaseFaults({ measurement }: Pick<NodeStatus, 'measurement'>, planned: string): string[] {
   if (measurement === undefined || measurement === planned) return [];
   return [`the node runs the release ${measurement.slice(0, 12)}, and not ${planned.slice(0, 12)}`];
 }

@@ -11,7 +11,7 @@ import type { Checksums } from '../deployment/machines/checksums.ts';
 export const PATCH_FILE = 'release-patch.tar.gz';
 
 /** Lists the files of a release that another release lacks, or has with other content. */
-export function changedPaths({ files }: Pick<Manifest, 'files'>, installed: Checksums): string[] {
+function changedPaths({ files }: Pick<Manifest, 'files'>, installed: Checksums): string[] {
   return files.filter(({ path, sha256 }) => installed.get(path) !== sha256).map(({ path }) => path);
 }
 
