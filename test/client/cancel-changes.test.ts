@@ -6,9 +6,9 @@ import { ownerOf } from '#protocol/client';
 import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
 import { HoldfastError } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import { clientOf } from '../../src/client/vault/internals.ts';
 import { cancelChanges } from '../../src/client/vault/low-level/pending-changes.ts';
 import { VaultClient } from '../../src/client/vault/low-level/vault-client.ts';
-import { clientOf } from '../../src/client/vault/vault.ts';
 import { DAY_MS, Device, PIN } from './device.ts';
 
 /**

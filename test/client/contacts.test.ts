@@ -7,7 +7,7 @@ import { expect, it } from 'vitest';
 import { CONTACTS } from '#protocol/registration';
 import { type ContactRules, generateKey } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
-import { clientOf } from '../../src/client/vault/vault.ts';
+import { clientOf } from '../../src/client/vault/internals.ts';
 import { refused } from '../refusal.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
 

@@ -11,7 +11,7 @@ import { RECOVERY_CODE } from '#protocol/registration';
 import { generateKey, type Vault } from '../../src/client/index.ts';
 import { type DeletionRequest, deleteAccount } from '../../src/client/platforms/backend/history/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
-import { clientOf } from '../../src/client/vault/vault.ts';
+import { clientOf } from '../../src/client/vault/internals.ts';
 import { isLong, runs, stride } from '../sweep.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
 import { interruptedChange } from './interrupted.ts';

@@ -8,7 +8,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { connect, generateKey, type Vault } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
-import { clientOf } from '../../src/client/vault/vault.ts';
+import { clientOf } from '../../src/client/vault/internals.ts';
 import { PASSCODE, RECOVERY_CODE, SECRETS } from '../../src/protocol/registration/slot.ts';
 import { runs } from '../sweep.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';

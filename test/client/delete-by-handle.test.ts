@@ -9,7 +9,7 @@ import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
 import { generateKey, type Vault } from '../../src/client/index.ts';
 import { Coordinator } from '../../src/client/platforms/testing/coordinator.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
-import { clientOf } from '../../src/client/vault/vault.ts';
+import { clientOf } from '../../src/client/vault/internals.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { ownerOf } from '../../src/protocol/device/open-secret.ts';
 import { runs } from '../sweep.ts';

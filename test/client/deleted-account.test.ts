@@ -5,7 +5,7 @@ import { ownerOf } from '#protocol/client';
 import { PASSCODE } from '#protocol/registration';
 import { generateKey } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
-import { clientOf } from '../../src/client/vault/vault.ts';
+import { clientOf } from '../../src/client/vault/internals.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
 import { interruptedChange } from './interrupted.ts';
 import { replaceKey } from './replace-key.ts';

@@ -8,9 +8,9 @@ import { generateRecoveryCode, readRecoveryCode } from '#protocol/client';
 import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
 import { generateKey } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
+import { clientOf } from '../../src/client/vault/internals.ts';
 import { generateClientScalar } from '../../src/client/vault/login/client-key.ts';
 import { nonceFor } from '../../src/client/vault/login/id-token.ts';
-import { clientOf } from '../../src/client/vault/vault.ts';
 import { decodeJson, encodeText, envelope, requests } from '../../src/protocol/exports/api.ts';
 import { clientKeyId } from '../../src/protocol/exports/registration.ts';
 import {

@@ -9,10 +9,11 @@ import { claimOf, type KeyOrSecret, PASSCODE, RECOVERY_CODE } from '#protocol/re
 import { memoryStorage, openHistory } from '../../src/client/history.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import type { Key } from '../../src/client/vault/account.ts';
+import { clientOf } from '../../src/client/vault/internals.ts';
 import type { OwnerOrKey } from '../../src/client/vault/low-level/owner-or-key.ts';
 import { cancelChanges } from '../../src/client/vault/low-level/pending-changes.ts';
 import { choosePasscode } from '../../src/client/vault/passcode/passcode.ts';
-import { clientOf, generateKey } from '../../src/client/vault/vault.ts';
+import { generateKey } from '../../src/client/vault/vault.ts';
 import { refused } from '../refusal.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
 import { trustStaff } from './reset-order.ts';

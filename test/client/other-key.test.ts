@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { PASSCODE } from '#protocol/registration';
 import { generateKey } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
-import { clientOf } from '../../src/client/vault/vault.ts';
+import { clientOf } from '../../src/client/vault/internals.ts';
 import { NEW_PIN, PIN } from './device.ts';
 import { pausedAt } from './interrupted.ts';
 import { replaceKey } from './replace-key.ts';

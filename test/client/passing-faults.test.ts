@@ -16,8 +16,8 @@ import {
 import { memoryStorage } from '../../src/client/platforms/node/history/main.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { memoryTexts } from '../../src/client/vault/device-state/versioned-json.ts';
+import { clientOf } from '../../src/client/vault/internals.ts';
 import { nonceFor } from '../../src/client/vault/login/id-token.ts';
-import { clientOf } from '../../src/client/vault/vault.ts';
 import { sample, stride } from '../sweep.ts';
 import { openMarking } from './history/site.ts';
 

@@ -3,9 +3,9 @@
 import { PASSCODE } from '#protocol/registration';
 import type { Key, Owner, Vault } from '../../src/client/index.ts';
 import { requireDeposited } from '../../src/client/vault/account.ts';
+import { clientOf } from '../../src/client/vault/internals.ts';
 import type { DepositOptions } from '../../src/client/vault/low-level/options.ts';
 import { normalisePasscode } from '../../src/client/vault/passcode/passcode.ts';
-import { clientOf } from '../../src/client/vault/vault.ts';
 
 /**
  * Replaces the passcode's key, and leaves the other recovery methods with the old key.

@@ -8,7 +8,7 @@ import { ownerOf } from '#protocol/client';
 import { PASSCODE } from '#protocol/registration';
 import { generateKey, type Vault } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
-import { clientOf } from '../../src/client/vault/vault.ts';
+import { clientOf } from '../../src/client/vault/internals.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
 import { DAY_MS, NEW_PIN, PIN, WRONG } from './device.ts';
 import { interruptedChange } from './interrupted.ts';

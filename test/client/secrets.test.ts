@@ -5,7 +5,7 @@ import { Secret } from '#protocol/base';
 import { PASSCODE, SECRETS } from '#protocol/registration';
 import { type Fetch, generateKey } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
-import { clientOf } from '../../src/client/vault/vault.ts';
+import { clientOf } from '../../src/client/vault/internals.ts';
 import { refused } from '../refusal.ts';
 import { sample } from '../sweep.ts';
 import { PIN } from './device.ts';

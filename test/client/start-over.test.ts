@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { memoryStorage, openHistory } from '../../src/client/history.ts';
 import { generateKey, type Vault, type VaultPolicy } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
-import { clientOf } from '../../src/client/vault/vault.ts';
+import { clientOf } from '../../src/client/vault/internals.ts';
 import { KEY_HISTORY, PASSCODE } from '../../src/protocol/registration/slot.ts';
 import { DAY_MS, Device, NEW_PIN, PIN } from './device.ts';
 import { interruptedChange } from './interrupted.ts';

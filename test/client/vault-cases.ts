@@ -10,7 +10,7 @@ import { type AccountManager, generateKey, type Vault } from '../../src/client/i
 import { MemoryFleet } from '../../src/client/platforms/testing/index.ts';
 import { pendingStoreIn } from '../../src/client/vault/device-state/pending-store.ts';
 import { reconciledKeyOf } from '../../src/client/vault/fleet-restore/conflicts.ts';
-import { clientOf } from '../../src/client/vault/vault.ts';
+import { clientOf } from '../../src/client/vault/internals.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
 import { DAY_MS, Device, NEW_PIN, PIN, WRONG } from './device.ts';
 import { SEED, secret } from './rotation/account.ts';

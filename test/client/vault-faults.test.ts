@@ -8,7 +8,7 @@ import { describe, expect, it } from 'vitest';
 import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
 import { HoldfastError, Vault } from '../../src/client/index.ts';
 import { AccountManager } from '../../src/client/vault/account-manager.ts';
-import { clientOf } from '../../src/client/vault/vault.ts';
+import { clientOf } from '../../src/client/vault/internals.ts';
 import { sample } from '../sweep.ts';
 import { type Fault, PIN } from './device.ts';
 import { CASES, type Case, opens, Person } from './vault-cases.ts';

@@ -11,11 +11,12 @@ import type { CancelOptions } from './changes/announcements.ts';
 import type { Contacts } from './changes/contacts.ts';
 import { Connection, changes, type Device } from './connection.ts';
 import type { LearnedFleet } from './fleet-keys/learn.ts';
+import { keepInternals } from './internals.ts';
 import { newestFirst } from './low-level/find-fleet.ts';
 import { type WithOwnerOrKey, withOwner } from './low-level/owner-or-key.ts';
 import type { PendingChange } from './low-level/pending-changes.ts';
 import type { Moved } from './move/move.ts';
-import type { NewPasskey, PasskeyClient } from './passkeys/passkey-client.ts';
+import type { NewPasskey } from './passkeys/passkey-client.ts';
 import type { AccountItem } from './reading/items.ts';
 import { RecoveryCalls } from './recovery-calls.ts';
 import type {
@@ -45,39 +46,6 @@ export function generateKey(): string {
   return toHex(systemRandom(32));
 }
 
-const clients = new WeakMap<Vault, PasskeyClient>();
-const connections = new WeakMap<Vault, Connection>();
-
-/**
- * Returns the low-level client of a vault. It is no member of `Vault`, because with it an app could spend guesses and
- * overwrite keys without any guard.
- */
-export function clientOf(vault: Vault): PasskeyClient {
-  return clients.get(vault) as PasskeyClient;
-}
-
-/** Adds keys that were replaced without a fleet to the account's key history. */
-export function keepEarlierKeys(
-  vault: Vault,
-  key: Key,
-  earlier: readonly Key[],
-  options: CallOptions,
-): Promise<void> {
-  return (connections.get(vault) as Connection).inTurn(options, async (account) =>
-    (await changes()).keepEarlierKeys(
-      account,
-      secretOf(key),
-      earlier.map((one) => secretOf(one)),
-    ),
-  );
-}
-
-/** Makes this device forget the reset that it has requested. It sends no request. */
-export function forgetStartOver(vault: Vault, options: CallOptions): Promise<void> {
-  const connection = connections.get(vault) as Connection;
-  return connection.inTurnHere(options, async (account) => (await changes()).saveReset(account, undefined));
-}
-
 /**
  * The vault of the person who is logged in. Its calls run one at a time, and identical concurrent calls run
  * only once. Besides the errors that it names, each can throw `no-quorum`, `overloaded`, `aborted` and
@@ -105,8 +73,7 @@ export class Vault extends RecoveryCalls {
     const connection = new Connection(device, fleet.fleet.id);
     super(connection, learned);
     const { client } = device.account();
-    clients.set(this, client);
-    connections.set(this, connection);
+    keepInternals(this, client, connection);
     this.entry = entry;
     this.fleet = fleet;
     this.otherFleets = newestFirst(fleetsBeside(entry, fleet.fleet.id));

@@ -5,7 +5,7 @@ import { ownerOf } from '#protocol/client';
 import { PASSCODE, RECOVERY_CODE } from '#protocol/registration';
 import { type BackupAccount, memoryTexts } from '../../../src/client/index.ts';
 import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
-import { clientOf } from '../../../src/client/vault/vault.ts';
+import { clientOf } from '../../../src/client/vault/internals.ts';
 import { USER } from './phone.ts';
 import { DAY_MS, kindsOf, turnedOn, World, withLongTimeouts } from './world.ts';
 

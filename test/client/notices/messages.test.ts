@@ -13,7 +13,7 @@ import {
   type NoticeMessage,
 } from '../../../src/client/platforms/backend/notices/index.ts';
 import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
-import { clientOf } from '../../../src/client/vault/vault.ts';
+import { clientOf } from '../../../src/client/vault/internals.ts';
 import { refused } from '../../refusal.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';
 import { replaceKey } from '../replace-key.ts';

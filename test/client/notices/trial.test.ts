@@ -18,7 +18,7 @@ import {
   type NoticeMessage,
 } from '../../../src/client/platforms/backend/notices/index.ts';
 import { connect } from '../../../src/client/platforms/node/index.ts';
-import { clientOf } from '../../../src/client/vault/vault.ts';
+import { clientOf } from '../../../src/client/vault/internals.ts';
 import { holdfast, holdfastJson } from '../../cli/holdfast.ts';
 import { importPage } from '../history/samples.ts';
 

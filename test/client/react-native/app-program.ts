@@ -10,8 +10,8 @@ import {
   type LoginRequest,
   type Vault,
 } from '../../../src/client/index.ts';
+import { clientOf } from '../../../src/client/vault/internals.ts';
 import { generateClientKey } from '../../../src/client/vault/login/client-key.ts';
-import { clientOf } from '../../../src/client/vault/vault.ts';
 import { native } from './globals.ts';
 
 const argon2id: Argon2id = async (password, salt, parameters) =>

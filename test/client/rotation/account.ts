@@ -10,7 +10,7 @@ import {
   type Vault,
 } from '../../../src/client/index.ts';
 import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
-import { clientOf } from '../../../src/client/vault/vault.ts';
+import { clientOf } from '../../../src/client/vault/internals.ts';
 import { KEY_HISTORY } from '../../../src/protocol/registration/slot.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';
 import { PIN } from '../device.ts';

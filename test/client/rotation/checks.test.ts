@@ -9,8 +9,8 @@ import { CONTACTS, PASSCODE, RECOVERY_CODE, SECRETS } from '#protocol/registrati
 import { generateKey, type RecoveryMethodId, type Vault } from '../../../src/client/index.ts';
 import { Coordinator } from '../../../src/client/platforms/testing/coordinator.ts';
 import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import { clientOf } from '../../../src/client/vault/internals.ts';
 import { DEFAULT_POLICY } from '../../../src/client/vault/low-level/options.ts';
-import { clientOf } from '../../../src/client/vault/vault.ts';
 import { isSettled } from '../../../src/protocol/quorum/client/settled.ts';
 import { NEW_PIN, PIN } from '../device.ts';
 import { replaceKey } from '../replace-key.ts';

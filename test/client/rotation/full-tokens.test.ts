@@ -8,7 +8,7 @@ import { ownerOf } from '#protocol/client';
 import { generateKey } from '../../../src/client/index.ts';
 import type { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 import type { MemoryNode } from '../../../src/client/platforms/testing/node.ts';
-import { clientOf } from '../../../src/client/vault/vault.ts';
+import { clientOf } from '../../../src/client/vault/internals.ts';
 import { envelope } from '../../../src/protocol/codec/client-api.ts';
 import { encodeJson } from '../../../src/protocol/codec/json.ts';
 import { runs } from '../../sweep.ts';

@@ -11,9 +11,9 @@ import { ALL_METHODS, CONTACTS, KEY_HISTORY, PASSCODE, RECOVERY_CODE, SECRETS } 
 import { generateKey, HoldfastError, type RecoveryMethodId, type Vault } from '../../../src/client/index.ts';
 import { Coordinator } from '../../../src/client/platforms/testing/coordinator.ts';
 import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import { clientOf } from '../../../src/client/vault/internals.ts';
 import { DEFAULT_POLICY } from '../../../src/client/vault/low-level/options.ts';
 import { isMadeWith } from '../../../src/client/vault/reading/slots.ts';
-import { clientOf } from '../../../src/client/vault/vault.ts';
 import { sample } from '../../sweep.ts';
 import { NEW_PIN, PIN } from '../device.ts';
 import { replaceKey } from '../replace-key.ts';

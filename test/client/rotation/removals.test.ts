@@ -6,7 +6,7 @@ import '../fast-crypto.ts';
 import { expect, test } from 'vitest';
 import { ownerOf } from '#protocol/client';
 import { generateKey, type Vault } from '../../../src/client/index.ts';
-import { clientOf } from '../../../src/client/vault/vault.ts';
+import { clientOf } from '../../../src/client/vault/internals.ts';
 import { NEW_PIN, PIN } from '../device.ts';
 import { replaceKey } from '../replace-key.ts';
 import {

@@ -3,7 +3,7 @@ import '../../client/fast-signatures.ts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { generateKey, type Vault } from '../../../src/client/index.ts';
 import { storesIn } from '../../../src/client/vault/device-state/stores.ts';
-import { clientOf } from '../../../src/client/vault/vault.ts';
+import { clientOf } from '../../../src/client/vault/internals.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
 import { ALL_METHODS } from '../../../src/protocol/registration/slot.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';

@@ -1,10 +1,11 @@
 /** Gives an account a new key, when backups are turned on or a reset ends. */
 import { propertiesOf } from '#protocol/base';
 import { textOf } from '../../vault/account.ts';
+import { clientOf } from '../../vault/internals.ts';
 import type { CreatedPasskey } from '../../vault/passkeys/create-passkey.ts';
 import type { AccountReading } from '../../vault/reading/reading.ts';
 import type { StoreOptions } from '../../vault/results.ts';
-import { clientOf, generateKey } from '../../vault/vault.ts';
+import { generateKey } from '../../vault/vault.ts';
 import type { FleetContext } from '../context.ts';
 import type { KeyList } from '../device/key-list.ts';
 import { isSameKey, ownerKeyOf, revertKeys, withKey } from '../device/key-list.ts';

@@ -1,5 +1,5 @@
 /** Requests a reset, takes over that of another device, or withdraws it. `BackupAccount` documents these actions. */
-import { forgetStartOver } from '../../vault/vault.ts';
+import { forgetStartOver } from '../../vault/internals.ts';
 import type { FleetContext } from '../context.ts';
 import { type ActionResult, STATE_CHANGED } from '../results.ts';
 import { formatTime } from '../state/messages.ts';

@@ -3,7 +3,7 @@
  * has made, and is safe to repeat.
  */
 import type { KeyRecord } from '../../history/format/key-objects.ts';
-import { keepEarlierKeys } from '../../vault/vault.ts';
+import { keepEarlierKeys } from '../../vault/internals.ts';
 import type { FleetContext } from '../context.ts';
 import type { Device } from '../device/device.ts';
 import { activeKeyIn, type KeyList } from '../device/key-list.ts';
