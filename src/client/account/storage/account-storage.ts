@@ -20,6 +20,7 @@ import { RETRY_DELAYS_MS, withRetries } from '../../history/retry.ts';
 import type { HistoryStorage, StorageCallOptions } from '../../history/storage/storage.ts';
 import { forgetPasskey } from '../../vault/passkeys/webauthn.ts';
 import { abortable } from '../../vault/transport/abort.ts';
+import { allOnceEnded } from '../../vault/transport/all-settled.ts';
 import { KeyListing } from './key-listing.ts';
 
 /** How many records of one key are read. Only somebody with that key can add more. */
@@ -47,21 +48,21 @@ export class AccountStorage {
 
   /** @param withFloors also finds a key that has replaced another, and has no backup yet */
   async list(withFloors = false): Promise<KeyListing> {
-    const [keys, ...others] = await Promise.all([
+    const names = await allOnceEnded([
       this.#names(KEYS_PREFIX).catch((error: HoldfastError) => {
         if (this.#isKeyFolderOptional && error.code === 'storage-refused') return [];
         throw error;
       }),
       this.#names('snapshots/'),
-      withFloors ? this.#names('floors/') : [],
+      ...(withFloors ? [this.#names('floors/')] : []),
     ]);
-    return new KeyListing([keys, ...others].flat());
+    return new KeyListing(names.flat());
   }
 
   /** Returns the records of a key that are intact. */
   async readRecords(key: string, records: readonly KeyObject[]): Promise<KeyRecord[]> {
     const read = async ({ name }: KeyObject) => openRecord(epochOf(key), name, await this.#get(name)) ?? [];
-    return (await Promise.all(records.slice(0, RECORDS_MAX).map(read))).flat();
+    return (await allOnceEnded(records.slice(0, RECORDS_MAX).map(read))).flat();
   }
 
   async readPasskey({ name }: KeyObject): Promise<WrappedKey | undefined> {

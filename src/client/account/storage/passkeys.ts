@@ -20,6 +20,7 @@ import {
   describe,
   getAssertion,
 } from '../../vault/passkeys/webauthn.ts';
+import { allOnceEnded } from '../../vault/transport/all-settled.ts';
 import { noteProof } from '../actions/check-passcode.ts';
 import { requireCurrentKey } from '../actions/guards.ts';
 import { passkeyOptions } from '../actions/methods.ts';
@@ -117,7 +118,7 @@ async function offeredPasskeys(
     const passkey = await storage.readPasskey(object);
     return passkey ? { object, passkey, id: fromBase64url(passkey.credentialId) } : [];
   };
-  const all = (await Promise.all((listing ? unverifiedPasskeys(listing) : []).map(read))).flat();
+  const all = (await allOnceEnded((listing ? unverifiedPasskeys(listing) : []).map(read))).flat();
   return all.filter(({ passkey }) => passkey.relyingParty === (domain ?? all[0]?.passkey.relyingParty));
 }
 
