@@ -247,7 +247,7 @@ export const codes = {
   alarm: entry(500, 'This must never happen. Stop, keep the evidence, and find the cause.'),
 } as const satisfies Record<string, CodeEntry>;
 
-/** A code of the registry. [openapi.json](../openapi.json) says what to do next for each. */
+/** A code of the registry. A node serves `/openapi.json`, which says what to do next for each. */
 // `| never` makes declarations and the generated reference name this type. Otherwise they list all codes, in
 // an order that changes.
 export type Code = keyof typeof codes | never;
