@@ -9,7 +9,7 @@ import { Backend, runApp } from './backend.ts';
 import { useTwoPhones } from './backups-scenarios.ts';
 import { type Apps, buildApps, starterOf } from './commands.ts';
 import { robolectricApp } from './kotlin.ts';
-import { ACCOUNT, digestsOf, EXTRAS, writeData } from './scenario.ts';
+import { ACCOUNT, digestsOf, EXTRAS, WITHOUT_FLEET, writeData } from './scenario.ts';
 import { Staff } from './staff.ts';
 
 const staff = new Staff();
@@ -40,6 +40,19 @@ it.each(['kotlin', 'swift'] as const)(
     writeData(phone, 0);
     rmSync(join(phone.data, 'messages.db'));
     expect(await runApp(apps[name], 'account', phone)).toEqual(ACCOUNT);
+    expect(digestsOf({ data: `${phone.data}-second/media` })).toEqual(
+      digestsOf({ data: `${phone.data}/media` }),
+    );
+  },
+);
+
+it.each(['kotlin', 'swift'] as const)(
+  'the %s app backs up without a fleet, replaces its printed key, and restores on a second device',
+  async (name) => {
+    const phone = backend.newDevice(`${name}-without-fleet`);
+    writeData(phone, 0);
+    rmSync(join(phone.data, 'messages.db'));
+    expect(await runApp(apps[name], 'without-fleet', phone)).toEqual(WITHOUT_FLEET);
     expect(digestsOf({ data: `${phone.data}-second/media` })).toEqual(
       digestsOf({ data: `${phone.data}/media` }),
     );

@@ -48,6 +48,9 @@ const NATIVE_TOUR = {
   unusableFolder: 'device-storage',
 };
 
+/** What an app without a fleet sees. It restores a backup from before it has replaced its key. */
+export const WITHOUT_FLEET = { backup: 'done', secondScreen: 'needs-unlock', showsPrintedKey: true };
+
 /** What the step `extras` reports. A second device unlocks with a contact's code, and a third has a reset order. */
 export const EXTRAS = {
   contacts: ['Zoë 🙂'],

@@ -87,8 +87,9 @@ it('every common `backupAccount` call works through the embedded interface, with
   expect(await two.call('refresh')).toMatchObject({ screen: 'on', canBackUp: true });
   await succeed(two, 'signOut');
   expect(two.state().screen).toBe('signed-out');
-  // advanced-actions.test.ts covers the advanced calls.
-  const elsewhere = [...Object.keys(advancedMethods), 'openBackups'];
+  // advanced-actions.test.ts covers the advanced calls, and without-fleet.test.ts those with a printed key.
+  const withPrintedKey = Object.keys(API.backupAccount).filter((name) => name.endsWith('PrintedKey'));
+  const elsewhere = [...Object.keys(advancedMethods), ...withPrintedKey, 'openBackups'];
   expect([...new Set([...one.called, ...two.called, ...elsewhere])].sort()).toEqual(
     Object.keys(API.backupAccount).sort(),
   );

@@ -14,8 +14,14 @@ it('a native app backs up with a printed key, and then adds a passcode', { timeo
   const args = { ...server, folder, userId, keyStore, verifyPerson, onState };
   person.account = await person.phone.host.root.create('holdfast.openBackupAccountWithoutFleet', args);
   await person.openBackups();
-  const printedKey = await person.call('newPrintedKey');
-  expect(await person.call('turnOnWithPrintedKey', { printedKey })).toMatchObject({ kind: 'done' });
+  let printedKey = '';
+  for (const action of ['turnOn', 'reportLostDevice', 'finishReset']) {
+    printedKey = await person.call('newPrintedKey');
+    let result = await person.call(`${action}WithPrintedKey`, { printedKey });
+    while (result.kind === 'confirm')
+      result = await person.call(`${action}WithPrintedKey`, { printedKey, accept: result.losses });
+    expect(result, action).toMatchObject({ kind: 'done' });
+  }
   person.write('media/17.jpg');
   expect(await person.backUp()).toMatchObject({ kind: 'done' });
 

@@ -57,8 +57,8 @@ struct Device: Decodable {
     return account
   }
 
-  func openBackups(of account: BackupAccount) async throws -> Backups {
-    try await account.openBackups(url: "\(server)/history", folder: URL(fileURLWithPath: data)) {
+  func openBackups(of account: BackupAccount, suffix: String = "") async throws -> Backups {
+    try await account.openBackups(url: "\(server)/history", folder: URL(fileURLWithPath: data + suffix)) {
       ["authorization": "Bearer \(user)"]
     }
   }
