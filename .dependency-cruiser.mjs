@@ -70,7 +70,7 @@ const IMPORTERS = {
   '@noble': ['backup/format', 'client/history/format', 'protocol'],
   '@aws-sdk': ['backup/storage/s3'],
   aws4fetch: ['client/platforms/backend/history'],
-  fflate: ['client/platforms/react-native'],
+  fflate: ['client/history/deflate'],
   pg: ['node/server/store'],
   '@exodus': ['protocol/base/text'],
   'text-table': ['platform/terminal'],

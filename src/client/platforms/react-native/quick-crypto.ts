@@ -1,7 +1,7 @@
 /** The primitives of react-native-quick-crypto. It has no compression, so fflate does that in JavaScript. */
-import { deflateSync, inflateSync } from 'fflate';
 import { concatBytes, fromBase64url } from '#protocol/base';
 import type { Argon2id } from '#protocol/client';
+import { deflate, inflate } from '../../history/deflate.ts';
 import { TAG_BYTES } from '../../history/primitives.ts';
 import type { NativePrimitives } from '../mobile/platform.ts';
 
@@ -54,13 +54,6 @@ const SPKI_HEADER = fromBase64url('MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgA');
 /** Copies a Buffer into a plain Uint8Array, because the SDK expects `slice` to copy, and a Buffer's does not. */
 const plain = (buffer: Uint8Array): Uint8Array => new Uint8Array(buffer);
 
-function inflate(data: Uint8Array, bytesMax: number): Uint8Array {
-  // Allow one extra byte to detect an overflow, because fflate silently drops output that does not fit.
-  const inflated = inflateSync(data, { out: new Uint8Array(bytesMax + 1) });
-  if (inflated.length > bytesMax) throw new RangeError(`the result has more than ${bytesMax} bytes`);
-  return inflated;
-}
-
 export function primitivesOf(crypto: QuickCrypto): NativePrimitives {
   function ecdhOf(scalar: Uint8Array): ReturnType<QuickCrypto['createECDH']> {
     const ecdh = crypto.createECDH('prime256v1');
@@ -93,7 +86,7 @@ export function primitivesOf(crypto: QuickCrypto): NativePrimitives {
       cipher.setAuthTag(data.subarray(-TAG_BYTES));
       return concatBytes(cipher.update(data.subarray(0, -TAG_BYTES)), cipher.final());
     },
-    deflate: (data) => deflateSync(data, { level: 1 }),
+    deflate,
     inflate,
   };
 }

@@ -5,6 +5,7 @@ import type { BackupsPlatform, OtherTabs } from '../../../backups/context.ts';
 import { OWN_FOLDER } from '../../../backups/local/layout.ts';
 import { withoutDots } from '../../../backups/local/listed-databases.ts';
 import type { AppDatabases, BackupsOptions } from '../../../backups/options.ts';
+import { deflate, inflate } from '../../../history/deflate.ts';
 import { digestOfIds } from '../../../history/format/epoch.ts';
 import { webPrimitives } from '../../../history/primitives.ts';
 import { Database } from '../stores.ts';
@@ -43,7 +44,7 @@ function browserPlatform(files: FilesWithDatabases, folder: string): BackupsPlat
   return {
     locate,
     files: () => files,
-    primitives: webPrimitives(),
+    primitives: { ...webPrimitives(), deflate, inflate },
     otherTabs: otherTabsOf(folder),
     keepsDatabasesApart: true,
     localDatabase: (file, environment) => files.databases.get(file.path)?.localDatabase(file, environment),

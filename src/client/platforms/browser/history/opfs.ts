@@ -1,5 +1,6 @@
 /** The asynchronous calls of the origin private file system (OPFS), by paths, and with the errors of POSIX. */
-import { concatBytes } from '#protocol/base';
+import { concatBytes, LruCache } from '#protocol/base';
+import { codeOf } from '../../../history/files/file-system.ts';
 import { parentOf } from '../../../history/files/restore-files.ts';
 import { NoRoom } from '../../../history/files/room.ts';
 import { baseNameOf } from '../../../history/format/manifest.ts';
@@ -25,6 +26,7 @@ interface Writer {
 }
 
 const PIECE_BYTES = 1 << 20;
+const FOLDERS_MAX = 256;
 
 const ERRNO_BY_NAME: Readonly<Record<string, string>> = {
   NotFoundError: 'ENOENT',
@@ -51,16 +53,38 @@ function byName<T>(path: string, call: Promise<T>): Promise<T> {
   );
 }
 
+/**
+ * The handles of folders that were found. A handle stands for a path, so it stays valid when its folder is removed or
+ * made anew. Each lookup would be a message to another process.
+ */
+const folders = new LruCache<string, FileSystemDirectoryHandle>(FOLDERS_MAX);
+
+/** Asks the browser for a folder, which must exist unless it may be created. */
 export async function folderAt(path: string, create = false): Promise<FileSystemDirectoryHandle> {
-  if (path === '') return byName(path, navigator.storage.getDirectory());
-  const parent = await folderAt(parentOf(path), create);
-  return byName(path, parent.getDirectoryHandle(baseNameOf(path), { create }));
+  const folder = await (path === ''
+    ? byName(path, navigator.storage.getDirectory())
+    : inParent(path, create, (parent, name) => parent.getDirectoryHandle(name, { create })));
+  folders.keep(path, folder);
+  return folder;
 }
 
-async function handleAt(path: string, create = false): Promise<FileHandle> {
-  const parent = await folderAt(parentOf(path), create);
-  return (await byName(path, parent.getFileHandle(baseNameOf(path), { create }))) as FileHandle;
+/** Makes a call on the folder that has this entry. @param create whether to create that folder if it is missing */
+async function inParent<T>(
+  path: string,
+  create: boolean,
+  call: (parent: FileSystemDirectoryHandle, name: string) => Promise<T>,
+): Promise<T> {
+  const known = folders.find(parentOf(path));
+  try {
+    if (known !== undefined) return await byName(path, call(known, baseNameOf(path)));
+  } catch (error) {
+    if (!create || codeOf(error) !== 'ENOENT') throw error;
+  }
+  return byName(path, call(await folderAt(parentOf(path), create), baseNameOf(path)));
 }
+
+const handleAt = (path: string, create = false): Promise<FileHandle> =>
+  inParent(path, create, (parent, name) => parent.getFileHandle(name, { create }) as Promise<FileHandle>);
 
 /** Returns a file as it is now. Reading it fails once it has changed. */
 export const fileAt = async (path: string): Promise<File> => byName(path, (await handleAt(path)).getFile());
@@ -163,13 +187,13 @@ export async function writeFile(
 /** Removes a file or an empty folder. A missing one is no error. */
 export async function removeEntry(path: string): Promise<void> {
   try {
-    await byName(path, (await folderAt(parentOf(path))).removeEntry(baseNameOf(path)));
+    await inParent(path, false, (parent, name) => parent.removeEntry(name));
   } catch (error) {
-    if ((error as { code?: unknown }).code !== 'ENOENT') throw error;
+    if (codeOf(error) !== 'ENOENT') throw error;
   }
 }
 
 export async function moveFile(from: string, to: string): Promise<void> {
-  const [file, folder] = await Promise.all([handleAt(from), folderAt(parentOf(to), true)]);
-  await byName(to, file.move(folder, baseNameOf(to)));
+  const file = await handleAt(from);
+  await inParent(to, true, (parent, name) => file.move(parent, name));
 }
