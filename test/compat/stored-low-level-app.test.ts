@@ -17,7 +17,7 @@ import { openHistory } from '../../src/client/history.ts';
 import { HoldfastError } from '../../src/client/index.ts';
 import { fileItem, openBackups, restoreToFolder } from '../../src/client/platforms/node/history/index.ts';
 import { fileStorage } from '../../src/client/platforms/node/index.ts';
-import { countIn } from '../client/backups/phone.ts';
+import { countIn } from '../client/backups/messenger.ts';
 import { World } from '../client/backups/world.ts';
 import { newFolder } from '../client/history/samples.ts';
 import { noise } from '../client/history/site.ts';

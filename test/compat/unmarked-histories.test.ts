@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { memoryTexts } from '../../src/client/vault/device-state/versioned-json.ts';
-import { agreeing } from '../client/backups/phone.ts';
+import { agreeing } from '../client/backups/messenger.ts';
 import { World } from '../client/backups/world.ts';
 import type { openMarking } from '../client/history/site.ts';
 import { absent, contentOf, database, KEY, photo, photos, restored, Site } from '../client/history/site.ts';

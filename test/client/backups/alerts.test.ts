@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import type { BackupsState } from '../../../src/client/history.ts';
 import { stride } from '../../sweep.ts';
-import { Phone, RESTORED } from './phone.ts';
+import { RESTORED } from './messenger.ts';
+import { Phone } from './phone.ts';
 import { DAY_MS, HOUR_MS, World } from './world.ts';
 
 describe('vanished files', () => {

@@ -7,7 +7,7 @@ import type { Backups, BackupsOptions } from '../../../src/client/history.ts';
 import type { BackupAccount } from '../../../src/client/index.ts';
 import { openBackups, sqliteDatabase } from '../../../src/client/platforms/node/history/index.ts';
 import { newFolder } from '../history/samples.ts';
-import { agreeing, countIn } from './phone.ts';
+import { agreeing, countIn } from './messenger.ts';
 import type { World } from './world.ts';
 
 export interface Design {

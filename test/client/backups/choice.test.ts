@@ -1,7 +1,8 @@
 /** Tests the question "which backup?". */
 import '../fast-crypto.ts';
 import { describe, expect, it } from 'vitest';
-import { agreeing, type Phone } from './phone.ts';
+import { agreeing } from './messenger.ts';
+import type { Phone } from './phone.ts';
 import { DAY_MS, World } from './world.ts';
 
 const linesOf = ({ message }: { message: string }) => message.split('\n').slice(1);

@@ -2,7 +2,8 @@
 import '../fast-crypto.ts';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { type Phone, RESTORED } from './phone.ts';
+import { RESTORED } from './messenger.ts';
+import type { Phone } from './phone.ts';
 import { World } from './world.ts';
 
 /** Overwrites a page in the middle of the messages. */

@@ -13,7 +13,8 @@ import type { BackupAccount } from '../../../src/client/index.ts';
 import { openBackups } from '../../../src/client/platforms/node/history/index.ts';
 import { stride } from '../../sweep.ts';
 import { newFolder } from '../history/samples.ts';
-import { agreeing, countIn, Phone } from './phone.ts';
+import { agreeing, countIn } from './messenger.ts';
+import { Phone } from './phone.ts';
 import { World } from './world.ts';
 
 const FILL = `CREATE TABLE messages (tag, body);

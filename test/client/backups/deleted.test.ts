@@ -13,7 +13,8 @@ import { newFolder } from '../history/samples.ts';
 import { noise } from '../history/site.ts';
 import { App } from './app.ts';
 import { searchStorage } from './decrypt.ts';
-import { agreeing, type Phone, RESTORED } from './phone.ts';
+import { agreeing, RESTORED } from './messenger.ts';
+import type { Phone } from './phone.ts';
 import { DAY_MS, HOUR_MS, World } from './world.ts';
 
 vi.mock('../../../src/client/backups/actions/sweep.ts', { spy: true });

@@ -2,7 +2,8 @@
 import '../fast-crypto.ts';
 import { describe, expect, it } from 'vitest';
 import type { BackupsProgress } from '../../../src/client/history.ts';
-import { agreeing, type Phone, RESTORED } from './phone.ts';
+import { agreeing, RESTORED } from './messenger.ts';
+import type { Phone } from './phone.ts';
 import { DAY_MS, HOUR_MS, World } from './world.ts';
 
 const namesIn = async (phone: Phone) => (await phone.backups.devices()).map(({ device }) => device);

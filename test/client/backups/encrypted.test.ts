@@ -11,7 +11,7 @@ import { createInterface } from 'node:readline';
 import { expect, it, onTestFinished } from 'vitest';
 import type { BackupsOptions } from '../../../src/client/history.ts';
 import { stride } from '../../sweep.ts';
-import { RESTORED } from './phone.ts';
+import { RESTORED } from './messenger.ts';
 import { World } from './world.ts';
 
 /** Drives SQLCipher's shell, as an asynchronous driver would. */

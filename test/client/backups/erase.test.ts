@@ -4,7 +4,8 @@ import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { stride } from '../../sweep.ts';
-import { agreeing, type Phone } from './phone.ts';
+import { agreeing } from './messenger.ts';
+import type { Phone } from './phone.ts';
 import { World } from './world.ts';
 
 const SECRET = 'the spare key is under the pot';

@@ -3,7 +3,6 @@ import '../fast-crypto.ts';
 import {
   appendFileSync,
   cpSync,
-  existsSync,
   lstatSync,
   mkdirSync,
   mkdtempSync,
@@ -14,7 +13,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { type Phone, RESTORED } from './phone.ts';
+import { RESTORED } from './messenger.ts';
+import type { Phone } from './phone.ts';
 import { World } from './world.ts';
 
 describe('a restore onto a small disk', () => {
@@ -132,7 +132,7 @@ describe('a link to a folder', () => {
     const target = moveMedia(phone);
     expect(await phone.restore()).toMatchObject({ message: expect.stringContaining('except for 50 files') });
     expect(readdirSync(target)).toEqual([]);
-    expect(existsSync(phone.path)).toBe(true);
+    expect(phone.has('messages.db')).toBe(true);
   });
 });
 

@@ -3,7 +3,8 @@ import '../fast-crypto.ts';
 import { existsSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
-import { agreeing, Phone } from './phone.ts';
+import { agreeing } from './messenger.ts';
+import { Phone } from './phone.ts';
 import { DAY_MS, HOUR_MS, World } from './world.ts';
 
 const markersIn = (world: World) => world.bucket.namesIn('floors').filter((name) => name.endsWith('.key'));

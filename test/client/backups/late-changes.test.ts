@@ -8,7 +8,7 @@ import { openBackups } from '../../../src/client/platforms/node/history/index.ts
 import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 import { newFolder } from '../history/samples.ts';
 import { Bucket } from './bucket.ts';
-import { agreeing } from './phone.ts';
+import { agreeing } from './messenger.ts';
 import { PASSCODE, World } from './world.ts';
 
 /** Makes two accounts on one device. Each has its own folder, but the app keeps one database outside of both. */

@@ -1,7 +1,3 @@
-/**
- * Tracks what a backup on offer must have: all that a backup has reported as saved, until a question names it.
- */
-import { existsSync } from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
 import { expect } from 'vitest';
 import { fileNameOf, isVanishedItem } from '../../../src/client/history/lineage/vanished.ts';
@@ -20,7 +16,7 @@ const tagsIn = (database: DatabaseSync, table = 'messages'): string[] =>
 export const isPhoto = (name: string): boolean => name.startsWith('media/');
 
 export function messagesOf(phone: Phone): string[] {
-  if (!existsSync(phone.path)) return [];
+  if (!phone.has('messages.db')) return [];
   return [...tagsIn(phone.database), ...(phone.hasArchive ? tagsIn(phone.database, 'kept') : [])];
 }
 

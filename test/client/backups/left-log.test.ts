@@ -4,7 +4,8 @@ import { existsSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, it } from 'vitest';
 import type { AppDatabase } from '../../../src/client/history.ts';
-import { type Phone, RESTORED } from './phone.ts';
+import { RESTORED } from './messenger.ts';
+import type { Phone } from './phone.ts';
 import { World } from './world.ts';
 
 /**

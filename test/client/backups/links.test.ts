@@ -13,7 +13,7 @@ import { filesOf } from '../../../src/client/platforms/react-native/expo-files.t
 import { expoFileSystem } from '../../native/react-native/expo-file-system.ts';
 import { files } from '../embedded/native.ts';
 import { newFolder } from '../history/samples.ts';
-import { agreeing, countIn, RESTORED } from './phone.ts';
+import { agreeing, countIn, RESTORED } from './messenger.ts';
 import { PASSCODE, World } from './world.ts';
 
 vi.mock('../../../src/client/backups/local/open-databases.ts', { spy: true });

@@ -8,7 +8,7 @@ import { memoryTexts } from '../../../src/client/index.ts';
 import { openBackups, sqliteDatabase } from '../../../src/client/platforms/node/history/index.ts';
 import { newFolder } from '../history/samples.ts';
 import { Bucket } from './bucket.ts';
-import { agreeing, RESTORED } from './phone.ts';
+import { agreeing, RESTORED } from './messenger.ts';
 import { PASSCODE, World } from './world.ts';
 
 const UNSAVED = { kind: 'confirm', losses: ['unsaved-data'] };

@@ -2,7 +2,7 @@
 import '../fast-crypto.ts';
 import { expect, it } from 'vitest';
 import type { HistoryStorage } from '../../../src/client/history.ts';
-import { RESTORED } from './phone.ts';
+import { RESTORED } from './messenger.ts';
 import { World } from './world.ts';
 
 /** Makes a storage that lists when each object was written, as S3 does. */

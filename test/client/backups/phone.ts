@@ -12,81 +12,42 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { expect, onTestFinished } from 'vitest';
+import { onTestFinished } from 'vitest';
 import { Backups } from '../../../src/client/backups/backups.ts';
 import { RecordStore } from '../../../src/client/backups/local/record-store.ts';
 import type { FileSystem } from '../../../src/client/history/files/file-system.ts';
 import {
-  type AnswerId,
   type AppDatabase,
-  type BackupAlert,
   type BackupsOptions,
   memoryStorage,
   type Query,
 } from '../../../src/client/history.ts';
-import {
-  type ActionResult,
-  type BackupAccount,
-  type ConfirmOptions,
-  HoldfastError,
-  memoryTexts,
-} from '../../../src/client/index.ts';
+import { HoldfastError, memoryTexts } from '../../../src/client/index.ts';
 import { nodePlatform } from '../../../src/client/platforms/node/history/backups.ts';
 import { nodeFileSystem } from '../../../src/client/platforms/node/history/file-system.ts';
 import { newFolder } from '../history/samples.ts';
-import { digestOf, noise } from '../history/site.ts';
+import { Messenger, SCHEMA } from './messenger.ts';
 import type { World } from './world.ts';
 
-const SCHEMA = 'CREATE TABLE IF NOT EXISTS messages (tag, body)';
 const WRITES = ['write', 'append', 'copy', 'rename', 'remove'] as const;
 
-/** The result of a restore that has brought everything. */
-export const RESTORED = {
-  kind: 'done',
-  message: expect.stringMatching(/^Restored the backup of .* at [\d:]+( \(.*\))?\.$/),
-};
-
-/** Accepts whatever the action asks to confirm. */
-export async function agreeing(action: (options: ConfirmOptions) => Promise<ActionResult>) {
-  let result = await action({});
-  while (result.kind === 'confirm') result = await action({ accept: result.losses });
-  return result;
-}
-
-export class Phone {
+export class Phone extends Messenger {
   readonly folder = join(newFolder(), 'data');
   readonly path = join(this.folder, 'messages.db');
   readonly archivePath = join(this.folder, 'archive.db');
-  account!: BackupAccount;
-  backups!: Backups;
-  options: Partial<BackupsOptions>;
-  userId = 'dana';
   /** Runs before each write to a file. */
   onWrite: ((path: string) => void) | undefined;
   /** Runs after each piece that is read from a file. */
   onRead: ((path: string) => void) | undefined;
   /** Makes the disk this small. It has only the app's folder, and `otherBytes` of other apps. */
   disk: { totalBytes: number; otherBytes: number } | undefined;
-  /** How far this device's clock is ahead of the fleet's. */
-  clockOffsetMs = 0;
   /** Whether the app lends a second connection. It takes effect at the next start. */
   hasReader = false;
   /** Whether the app attaches and lists `archive.db`. It takes effect at the next start. */
   hasArchive = false;
   /** Whether the app names its folder through a link, and its databases without. It takes effect at the next start. */
   isLinked = false;
-  /** Whether the app refuses the next database that a restore gives it, after it has written to it. */
-  refusesRestored = false;
-  fleetRequests = 0;
   isLentClosed = false;
-  /** Whether the person passes the screen lock. */
-  isWithOwner = true;
-  /** Whether the app passes `verifyPerson`. It takes effect at the next start. */
-  hasScreenLock = true;
-  /** The actions for which the screen lock was shown. */
-  readonly verified: string[] = [];
-  login: (() => Promise<string>) | undefined;
-  readonly #world: World;
   readonly #stores = { storage: memoryTexts(), keyStore: memoryTexts() };
   readonly #texts = new Map<string, string>();
   readonly #cache = memoryStorage();
@@ -95,8 +56,7 @@ export class Phone {
   #process = { stepsLeft: Number.POSITIVE_INFINITY, stepsAfterClosing: Number.POSITIVE_INFINITY };
 
   constructor(world: World, options: Partial<BackupsOptions> = {}) {
-    this.options = options;
-    this.#world = world;
+    super(world, options);
     onTestFinished(() => this.close());
     this.restart();
   }
@@ -113,17 +73,15 @@ export class Phone {
     };
     const folder = this.isLinked ? this.#linkedFolder() : this.folder;
     RecordStore.at(`${folder}/.holdfast-backups/record`).forget();
-    const { fleet, bucket } = this.#world;
+    const { fleet, bucket } = this.world;
     const { fetch } = fleet.optionsFor('dana');
-    const verifyPerson = ({ action }: { action: string }) =>
-      this.verified.push(action) > 0 && this.isWithOwner;
     this.account = fleet.openBackupAccount('dana', {
       ...this.#stores,
       userId: this.userId,
       ...(this.login && { login: this.login }),
       patienceMs: 200,
       clock: () => fleet.nowMs + this.clockOffsetMs,
-      verifyPerson: this.hasScreenLock ? verifyPerson : (undefined as never),
+      verifyPerson: this.hasScreenLock ? this.verifyPerson : (undefined as never),
       fetch: (...request) => {
         this.fleetRequests += 1;
         return fetch(...request);
@@ -269,25 +227,17 @@ export class Phone {
     this.#connection = undefined;
   }
 
-  say(tag: string, count: number): void {
-    this.database.exec(`${SCHEMA}; WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${count})
-      INSERT INTO messages SELECT '${tag}', hex(randomblob(80)) FROM n`);
-  }
-
-  count(tag: string): number {
-    return countIn(this.database, tag);
-  }
-
-  /** Adds photos whose content follows from their name. @returns their names */
-  shoot(tag: string, count: number, bytes = 5000): string[] {
-    const names = Array.from({ length: count }, (_, at) => `media/${tag}-${1000 + at}.jpg`);
-    for (const name of names) this.write(name, noise(name, bytes));
-    return names;
-  }
-
   write(name: string, content: Uint8Array | string): void {
     mkdirSync(dirname(join(this.folder, name)), { recursive: true });
     writeFileSync(join(this.folder, name), content);
+  }
+
+  read(name: string): Buffer {
+    return readFileSync(join(this.folder, name));
+  }
+
+  has(name: string): boolean {
+    return existsSync(join(this.folder, name));
   }
 
   remove(...names: string[]): void {
@@ -299,52 +249,9 @@ export class Phone {
     return existsSync(media) ? readdirSync(media).map((name) => `media/${name}`) : [];
   }
 
-  get digests(): Record<string, string> {
-    return Object.fromEntries(
-      this.photos.map((name) => [name, digestOf(readFileSync(join(this.folder, name)))]),
-    );
-  }
-
-  /**
-   * Receives 20 messages and backs up, this many times.
-   * @returns the last result
-   */
-  async live(times: number, tag = 'new', stepMs = 86_400_000) {
-    for (let left = times; ; left -= 1) {
-      this.#world.fleet.advance(stepMs);
-      this.say(tag, 20);
-      const result = await this.backups.backUp();
-      if (left === 1) return result;
-    }
-  }
-
-  /** The alerts about the data, without those about the key. */
-  get alerts(): BackupAlert[] {
-    return this.backups.state.alerts.filter(({ answers }) => answers.length > 0);
-  }
-
-  get kinds(): string[] {
-    return this.alerts.map(({ kind }) => kind);
-  }
-
-  alert(kind: BackupAlert['kind']): BackupAlert {
-    const found = this.alerts.find((alert) => alert.kind === kind);
-    if (found === undefined) throw new Error(`no alert ${kind} among: ${this.kinds}`);
-    return found;
-  }
-
-  answersTo(kind: BackupAlert['kind']): AnswerId[] {
-    return this.alert(kind).answers.map(({ id }) => id);
-  }
-
-  answer(kind: BackupAlert['kind'], answer: AnswerId): Promise<ActionResult> {
-    const { id } = this.alert(kind);
-    return agreeing((options) => this.backups.answer(id, answer, options));
-  }
-
   /** Makes a phone with a copy of this one's data and state, as a transfer by the system does. */
   async clone(): Promise<Phone> {
-    const clone = await this.#world.phone(this.options);
+    const clone = await this.world.phone(this.options);
     this.close();
     cpSync(this.folder, clone.folder, { recursive: true });
     clone.hasArchive = this.hasArchive;
@@ -352,17 +259,4 @@ export class Phone {
     clone.restart();
     return clone;
   }
-
-  async newestId(): Promise<string> {
-    return (await this.backups.list()).find(({ isReplaced }) => !isReplaced)!.id;
-  }
-
-  restore(id?: string): Promise<ActionResult> {
-    return agreeing((options) => this.backups.restore({ ...options, id }));
-  }
-}
-
-export function countIn(database: DatabaseSync, tag: string): number {
-  if (!database.prepare("SELECT 1 FROM sqlite_master WHERE name = 'messages'").get()) return 0;
-  return Number(database.prepare('SELECT count(*) AS n FROM messages WHERE tag = ?').get(tag)?.['n']);
 }

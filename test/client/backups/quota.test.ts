@@ -5,7 +5,7 @@
 import '../fast-crypto.ts';
 import { describe, expect, it } from 'vitest';
 import { HoldfastError } from '../../../src/client/index.ts';
-import { agreeing, RESTORED } from './phone.ts';
+import { agreeing, RESTORED } from './messenger.ts';
 import { DAY_MS, HOUR_MS, World } from './world.ts';
 
 describe('a video that does not fit into the quota', () => {

@@ -20,7 +20,7 @@ import { nodeFileSystem } from '../../../src/client/platforms/node/history/file-
 import { openBackups, sqliteDatabase } from '../../../src/client/platforms/node/history/index.ts';
 import { newFolder } from '../history/samples.ts';
 import { digestOf } from '../history/site.ts';
-import { countIn } from './phone.ts';
+import { countIn } from './messenger.ts';
 import { World } from './world.ts';
 
 const FILL = `CREATE TABLE messages (tag, body);

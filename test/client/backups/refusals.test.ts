@@ -4,7 +4,8 @@ import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, it } from 'vitest';
 import { HoldfastError } from '../../../src/client/index.ts';
-import { agreeing, Phone } from './phone.ts';
+import { agreeing } from './messenger.ts';
+import { Phone } from './phone.ts';
 import { DAY_MS, World } from './world.ts';
 
 async function strangerRequestsReset(world: World): Promise<void> {

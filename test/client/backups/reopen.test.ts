@@ -7,7 +7,7 @@ import { describe, expect, it, vi } from 'vitest';
 import type { AppDatabase } from '../../../src/client/history.ts';
 import { nodeFileSystem } from '../../../src/client/platforms/node/history/file-system.ts';
 import { App, type Design } from './app.ts';
-import { RESTORED } from './phone.ts';
+import { RESTORED } from './messenger.ts';
 import { World } from './world.ts';
 
 const CANNOT_OPEN = { kind: 'refused', reason: 'cannot-open' };
@@ -107,7 +107,7 @@ describe('a restored database that the app cannot open', () => {
     const phone = await world.phone();
     phone.refusesRestored = true;
     expect(await phone.restore()).toMatchObject(CANNOT_OPEN);
-    expect([existsSync(phone.path), phone.photos]).toEqual([false, []]);
+    expect([phone.has('messages.db'), phone.photos]).toEqual([false, []]);
     expect(await phone.restore()).toEqual(RESTORED);
   });
 });
@@ -315,7 +315,7 @@ it('a file that a restore replaces is saved, even if status ran before the app o
   const [name] = (await world.device('former')).photos as [string];
   const phone = await world.phone();
   phone.write(name, 'my own photo');
-  for (let step = 0; !existsSync(phone.path); step += 1)
+  for (let step = 0; !phone.has('messages.db'); step += 1)
     await phone.killedAfterClosing(step, () => phone.restore());
   await phone.backups.status();
   await phone.restore();

@@ -4,11 +4,12 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { HoldfastError } from '../../../src/client/index.ts';
-import { agreeing, type Phone, RESTORED } from './phone.ts';
+import { agreeing, RESTORED } from './messenger.ts';
+import type { Phone } from './phone.ts';
 import { DAY_MS, HOUR_MS, World } from './world.ts';
 
 const namesIn = async (world: World) => (await world.devices()).map(({ device }) => device);
-const textOf = (phone: Phone, name: string): string => readFileSync(join(phone.folder, name), 'utf8');
+const textOf = (phone: Phone, name: string): string => String(phone.read(name));
 const asideOn = (phone: Phone): string[] =>
   readdirSync(join(phone.folder, '.holdfast-backups')).filter((name) => name.startsWith('replaced'));
 

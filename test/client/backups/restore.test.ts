@@ -1,12 +1,12 @@
 /** Tests that every restore either finishes, or refuses before it changes anything. */
 
 import '../fast-crypto.ts';
-import { existsSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { openHistory } from '../../../src/client/platforms/node/history/main.ts';
 import { stride } from '../../sweep.ts';
-import { agreeing, Phone, RESTORED } from './phone.ts';
+import { agreeing, RESTORED } from './messenger.ts';
+import { Phone } from './phone.ts';
 import { DAY_MS, HOUR_MS, World } from './world.ts';
 
 const LARGE = 250e3;
@@ -37,7 +37,7 @@ describe('a restore on a new phone', () => {
     const locked = new Phone(world);
     expect(await locked.restore()).toMatchObject({ kind: 'refused', reason: 'no-key' });
     expect(await locked.backups.backUp()).toMatchObject({ kind: 'skipped' });
-    expect(existsSync(locked.path)).toBe(false);
+    expect(locked.has('messages.db')).toBe(false);
   });
 
   it('is neither blocked nor dropped by a scheduled backup that runs before the database has arrived', async () => {
@@ -92,7 +92,7 @@ describe('a restore on a new phone', () => {
       if (!before.has(name)) world.bucket.objects.delete(name);
     const phone = await world.phone();
     expect(await phone.restore()).toMatchObject({ kind: 'refused', reason: 'damaged' });
-    expect([existsSync(phone.path), phone.photos, phone.backups.state.restoring]).toEqual([
+    expect([phone.has('messages.db'), phone.photos, phone.backups.state.restoring]).toEqual([
       false,
       [],
       undefined,
@@ -111,7 +111,7 @@ describe('a restore on a new phone', () => {
       const phone = await world.phone();
       isKilled = await phone.killedAfter(steps, () => phone.restore());
       const { restoring } = await phone.backups.status();
-      if (restoring || !existsSync(phone.path))
+      if (restoring || !phone.has('messages.db'))
         expect(await phone.backups.restore(), `step ${steps}`).toMatchObject({ kind: 'done' });
       expect([phone.count('old'), phone.digests, phone.kinds], `step ${steps}`).toEqual([
         300,
@@ -134,7 +134,7 @@ describe('a restore on a new phone', () => {
     const phone = await world.phone();
     await phone.restore((await phone.backups.list())[0]!.id);
     phone.close();
-    expect(names.filter((name) => existsSync(join(phone.folder, name)))).toEqual(['notes.txt']);
+    expect(names.filter((name) => phone.has(name))).toEqual(['notes.txt']);
   });
 });
 
@@ -162,7 +162,7 @@ describe('an unfinished restore', () => {
     phone.restart();
     expect(await phone.backups.restore()).toEqual(RESTORED);
     expect(phone.photos).toEqual(old.photos.filter((name) => name !== deleted && name !== expired));
-    expect(readFileSync(join(phone.folder, changed), 'utf8')).toBe('edited');
+    expect(String(phone.read(changed))).toBe('edited');
   });
 
   it('does not restore a file that the app reports as deleted during its download', async () => {
@@ -310,7 +310,7 @@ describe('a restore on a phone that has data', () => {
       isWritten = phone.photos.length > 1;
     };
     await phone.restore();
-    expect(readFileSync(join(phone.folder, last), 'utf8')).toBe('after the restore began');
+    expect(String(phone.read(last))).toBe('after the restore began');
     expect(phone.alert('unrestored-files')).toMatchObject({ names: [last] });
     expect(await phone.answer('unrestored-files', 'restore')).toEqual(RESTORED);
     expect([phone.digests, phone.kinds]).toEqual([old.digests, []]);

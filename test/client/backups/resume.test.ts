@@ -1,12 +1,12 @@
 /** Tests restores that are repeated, resumed, or followed by another. */
 import '../fast-crypto.ts';
-import { appendFileSync, copyFileSync, existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { appendFileSync, copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { RecordStore } from '../../../src/client/backups/local/record-store.ts';
 import { nodeFileSystem } from '../../../src/client/platforms/node/history/file-system.ts';
 import { newFolder } from '../history/samples.ts';
-import { agreeing, RESTORED } from './phone.ts';
+import { agreeing, RESTORED } from './messenger.ts';
 import { DAY_MS, World } from './world.ts';
 
 it('status reports an unfinished restore even while a backup is starting', async () => {
@@ -259,7 +259,7 @@ describe('an unfinished restore', () => {
     await phone.restore();
     phone.onWrite = undefined;
     world.bucket.hook = async () => {
-      if (!existsSync(join(phone.folder, '.holdfast-backups/temporary/copy'))) return;
+      if (!phone.has('.holdfast-backups/temporary/copy')) return;
       world.bucket.hook = undefined;
       await phone.backups.noteDeleted(old.photos.slice(0, 1));
     };

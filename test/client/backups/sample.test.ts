@@ -6,7 +6,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { Readable } from 'node:stream';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { importSample, newFolder } from '../history/samples.ts';
-import { countIn } from './phone.ts';
+import { countIn } from './messenger.ts';
 import { backupsDocument } from './sample.ts';
 import { World } from './world.ts';
 

@@ -3,7 +3,7 @@ import '../fast-crypto.ts';
 import { expect, it } from 'vitest';
 import { startStore, storeInstalled } from '../../backup/s3/object-store.ts';
 import { handlerFor, meteredStorage } from '../history/metered.ts';
-import { agreeing } from './phone.ts';
+import { agreeing } from './messenger.ts';
 import { World } from './world.ts';
 
 it.runIf(storeInstalled).each([8e6, 30e6])(

@@ -6,7 +6,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, vi } from 'vitest';
 import { nodeFileSystem } from '../../../src/client/platforms/node/history/file-system.ts';
 import { App, type Design } from './app.ts';
-import { agreeing, RESTORED } from './phone.ts';
+import { agreeing, RESTORED } from './messenger.ts';
 import { World } from './world.ts';
 
 async function used(world: World, design: Design): Promise<App> {

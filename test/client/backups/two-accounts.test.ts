@@ -12,7 +12,7 @@ import { runs } from '../../sweep.ts';
 import { Dice } from '../history/network.ts';
 import { newFolder } from '../history/samples.ts';
 import { Bucket } from './bucket.ts';
-import { agreeing } from './phone.ts';
+import { agreeing } from './messenger.ts';
 
 const NAMES = ['dana', 'erin'] as const;
 const STEPS = 60;

@@ -1,13 +1,14 @@
 /** Tests that a snapshot carries the files that have vanished, and nothing else of its ancestors. */
 import '../fast-crypto.ts';
-import { readFileSync, truncateSync } from 'node:fs';
+import { truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { noise } from '../history/site.ts';
-import { agreeing, type Phone, RESTORED } from './phone.ts';
+import { agreeing, RESTORED } from './messenger.ts';
+import type { Phone } from './phone.ts';
 import { HOUR_MS, World } from './world.ts';
 
-const textOf = ({ folder }: Phone, name: string): string => readFileSync(join(folder, name), 'latin1');
+const textOf = (phone: Phone, name: string): string => phone.read(name).toString('latin1');
 
 it('files that vanish one by one raise one quiet alert, keep no old snapshot, and come back only on request', async () => {
   const world = new World();

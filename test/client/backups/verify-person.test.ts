@@ -2,7 +2,8 @@
 import '../fast-crypto.ts';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { agreeing, Phone, RESTORED } from './phone.ts';
+import { agreeing, RESTORED } from './messenger.ts';
+import { Phone } from './phone.ts';
 import { HOUR_MS, PASSCODE, World } from './world.ts';
 
 const MINUTE_MS = 60_000;

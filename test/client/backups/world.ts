@@ -15,7 +15,8 @@ import {
 import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 import { newFolder } from '../history/samples.ts';
 import { Bucket } from './bucket.ts';
-import { countIn, Phone } from './phone.ts';
+import { countIn } from './messenger.ts';
+import { Phone } from './phone.ts';
 
 export const DAY_MS = 86_400_000;
 export const HOUR_MS = DAY_MS / 24;

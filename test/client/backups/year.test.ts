@@ -4,7 +4,6 @@
  * databases.
  */
 import '../fast-crypto.ts';
-import { existsSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import type { AnswerId, BackupAlert } from '../../../src/client/history.ts';
 import type { ActionResult, ConfirmOptions } from '../../../src/client/index.ts';
@@ -12,7 +11,8 @@ import { isLong, runs } from '../../sweep.ts';
 import { Dice } from '../history/network.ts';
 import { digestOf, noise } from '../history/site.ts';
 import { dataOf, isPhoto, Ledger, messagesOf } from './ledger.ts';
-import { type Phone, RESTORED } from './phone.ts';
+import { RESTORED } from './messenger.ts';
+import type { Phone } from './phone.ts';
 import { DAY_MS, HOUR_MS, World } from './world.ts';
 
 const FIRST_SEED = Number(process.env['HOLDFAST_YEAR_SEED'] ?? 1);
@@ -63,7 +63,7 @@ class Year {
   }
 
   #use(phone: Phone): void {
-    if (phone.backups.state.restoring === 'database' && !existsSync(phone.path)) return;
+    if (phone.backups.state.restoring === 'database' && !phone.has('messages.db')) return;
     this.#serial += 1;
     phone.say(`batch ${this.#serial}`, messagesOf(phone).length === 0 ? 1500 : 10);
     if (phone.hasArchive) phone.database.exec(`INSERT INTO kept VALUES ('archived ${this.#serial}')`);
@@ -288,7 +288,7 @@ class Year {
     const { bucket } = this.#world;
     const phone = this.#phone;
     Object.assign(bucket, { hook: undefined, quotaBytes: Number.POSITIVE_INFINITY });
-    if (!existsSync(phone.path)) await phone.restore();
+    if (!phone.has('messages.db')) await phone.restore();
     for (let answers = 0; answers === 0 || phone.kinds.length > 0; answers += 1) {
       expect(answers, `alerts that no answer ends: ${phone.kinds}`).toBeLessThan(40);
       await phone.backups.backUp();
