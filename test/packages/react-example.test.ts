@@ -297,7 +297,7 @@ describe('with --fleet', { timeout: 900_000 }, () => {
     await page.locator('[role=status].done').waitFor();
     const tablet = await newDevice('ada');
     await unlock(tablet, 'Passcode', PASSCODE);
-    await click(tablet, 'Restore a backup');
+    await click(tablet, 'Restore that backup');
     await click(tablet, 'Notes');
     await expectPhoto(tablet);
   });
