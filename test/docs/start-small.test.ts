@@ -6,6 +6,9 @@
  */
 import { createPrivateKey } from 'node:crypto';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
@@ -13,6 +16,7 @@ import { parse, stringify } from 'yaml';
 import { freePorts } from '../../src/operator/local/ports.ts';
 import { builtRelease } from '../built-release.ts';
 import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
+import { patchedRelease } from '../patched-release.ts';
 import { startAcmeServer } from './acme-server.ts';
 import { Host } from './host.ts';
 import { type Person, Room, user } from './machines.ts';
@@ -41,9 +45,9 @@ function whoRotates(): Person {
 }
 
 test('setting up five sites and publishing them in the log takes at most 17 commands, counting those of all three admins', () => {
-  const once = ['1.', '2.', '4.', '5.', 'Ask the witnesses', 'When three'].flatMap(commandsOf);
+  const typedOnce = ['1.', '2.', '4.', '5.', 'Ask the witnesses', 'When three'].flatMap(commandsOf);
   // The drill takes three, because the spares stay offline. Step 3 is typed by all three. Of step 6, one command is typed by two.
-  expect(once.length + 3 * commandsOf('3.').length + 1).toBeLessThanOrEqual(17);
+  expect(typedOnce.length + 3 * commandsOf('3.').length + 1).toBeLessThanOrEqual(17);
 });
 
 describe('a company of three', { timeout: 1_500_000 }, () => {
@@ -59,6 +63,7 @@ describe('a company of three', { timeout: 1_500_000 }, () => {
   let acme: Awaited<ReturnType<typeof startAcmeServer>> | undefined;
   let smallPorts: number[];
   let devices = 0;
+  const backend = createServer((_, response) => response.writeHead(204).end());
   const admins = new Map<string, SshUser>();
 
   const type = (vault: keyof typeof rooms, line: string, person: Person = rooms[vault].person) =>
@@ -144,6 +149,7 @@ describe('a company of three', { timeout: 1_500_000 }, () => {
     await Promise.all([operator, ...hosts.values()].map((host) => host?.powerOff()));
     provider?.close();
     acme?.close();
+    backend.close();
     rmSync(folder, { recursive: true, force: true });
   });
 
@@ -166,7 +172,9 @@ describe('a company of three', { timeout: 1_500_000 }, () => {
     settings.tls = { caFile: 'ca.pem', acme: { ...settings.tls.acme, server: acme.directory } };
     const login = { issuer: provider.issuer, clientId: 'vault', audience: 'https://holdfast.example.org' };
     smallPorts = await freePorts(3 * SMALL.length);
-    const filledIn = { name: 'vault.example.org', login: { ...written.login, ...login } };
+    await once(backend.listen(0, '127.0.0.1'), 'listening');
+    const webhook = `http://127.0.0.1:${(backend.address() as AddressInfo).port}/s3cret`;
+    const filledIn = { name: 'vault.example.org', login: { ...written.login, ...login }, webhook };
     describeFleet('vault', { ...settings, ...filledIn }, SMALL, smallPorts);
 
     await type('vault', commandsOf('2.')[0]!);
@@ -188,11 +196,41 @@ describe('a company of three', { timeout: 1_500_000 }, () => {
     for (const line of commandsOf('4.')) await asAdmin('Bea', line, user());
   });
 
+  test("on a host, other users cannot read the webhook's URL, and doctor still runs as the node's users", async () => {
+    const [host] = hostsOf(SMALL);
+    const search = 'grep -rls s3cret /etc /root /var/log';
+    expect(await host!.type(search)).toContain('/etc/holdfast/node.json');
+    expect((await host!.try(`setpriv --reuid=nobody --regid=nogroup --clear-groups ${search}`)).screen).toBe(
+      '',
+    );
+    await host!.type('holdfast doctor /etc/holdfast/node.json');
+  });
+
   test('step 5 drills the spares while their folder has no network', async () => {
     const [snapshot = '', drill = '', report = ''] = commandsOf('5.');
     await vi.waitFor(() => asAdmin('Carl', `rm -f /media/stick/*.snapshot && ${snapshot}`), PATIENT);
     await offline(drill, rooms.vault.inTurn(['Bea', 'Carl'], 'nodes'));
     expect((await asAdmin('Carl', report)).match(/The drill is recorded/g)).toHaveLength(SMALL.length);
+  });
+
+  test('a patch takes one meeting without a network, one command for each admin, and at most 8 prompts', async () => {
+    const [sign = '', apply = ''] = commandsOf('Install a patch');
+    const file = parse(read('vault/holdfast.yaml'));
+    const release = basename(await patchedRelease(at('vault', file.release)));
+    writeFileSync(at('vault', 'holdfast.yaml'), stringify({ ...file, release }));
+    operator.prompts = 0;
+    await offline(sign);
+    await applyAsAdmins('vault', apply);
+    expect(operator.prompts).toBe(7);
+  });
+
+  test("doctor in each admin's folder sees the machines of all three, with the patch", async () => {
+    for (const admin of admins.keys()) {
+      const screen = await asAdmin(admin, 'holdfast doctor');
+      for (const name of [...SMALL, 'snapshot-job'])
+        expect(screen).toMatch(new RegExp(`ok +files of ${name} +revision 2-`));
+      expect(screen).toMatch(/ok +last snapshot for all spares.*ok +last drill of node-5/s);
+    }
   });
 
   test('step 7 moves the user to HSMs, where a rotation gives her a new key', async () => {

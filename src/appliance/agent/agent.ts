@@ -178,7 +178,7 @@ export class Agent {
   get settings(): Settings {
     return (
       this.#settings ??
-      fail('missing', 'this appliance has no settings yet: holdfast appliance install NODE --key KEY')
+      fail('missing', 'there are no settings yet: holdfast appliance install NODE --key KEY')
     );
   }
 

@@ -22,6 +22,8 @@ export interface Condition {
   readonly holds: (facts: Facts, recorded: RecordedFacts) => boolean;
   /** The ceremony may continue although this condition fails, if an exception with a reason is recorded. */
   readonly excusable?: true;
+  /** The tokens at all of which this condition is expected to fail. People then give one reason for all of them. */
+  readonly sharedBy?: readonly string[];
 }
 
 interface ScriptTopic {

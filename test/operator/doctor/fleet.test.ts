@@ -115,7 +115,9 @@ test("doctor reports all mistakes in a host's configuration at once", async () =
   );
   const profile = await examine(join(fleet.folder, 'profile.json'), options);
   expect(errorsIn(profile)).toEqual([expect.stringMatching(/^node-3: not ready: .*ECONNREFUSED/)]);
-  expect(profile.findings.find(({ subject }) => subject === 'node-3')?.next).toBe(REMEDIES['node-silent']);
+  expect(profile.findings.find(({ subject }) => subject === 'node-3')?.next).toBe(
+    REMEDIES['node-silent'].replace('NODE', 'node-3'),
+  );
 });
 
 test('doctor accepts our Kubernetes probes, and reports a probe that depends on the HSM', async () => {

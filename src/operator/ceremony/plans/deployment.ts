@@ -30,7 +30,7 @@ import {
 import { enrolSteps } from '../steps/enrol-host.ts';
 import { firstSuccessionIn, namedToken } from '../steps/existing-fleet.ts';
 import { deriveEntry, ENTRY_FILE } from '../steps/fleet-entry.ts';
-import { prepareToken } from '../steps/prepare-token.ts';
+import { prepareToken, withSharedAdoption } from '../steps/prepare-token.ts';
 import { spareOutcome } from '../steps/replacement.ts';
 import { releaseNote, signReleaseSteps } from '../steps/sign-release.ts';
 import { ROOT_FILE } from '../steps/sign-root.ts';
@@ -141,7 +141,7 @@ function deployment(value: unknown): Plan<CeremonyWorkspace> {
     handoverStep(params, names),
     // Inspect all slots before initialising any, so that a wrong slot is found while every token is
     // untouched.
-    ...inspect,
+    ...(params.checklists ? withSharedAdoption(inspect, tokensIn(params)) : inspect),
     ...initialise,
     custodyProofStep(params, names),
     ...making,

@@ -171,10 +171,8 @@ async function requirePostconditions<Workspace>(
   session: CeremonySession | undefined,
 ): Promise<void> {
   const excused = new Set<string>();
-  for (const { must } of failedConditions(step, facts, recorded).filter(({ excusable }) => excusable)) {
-    if (await session?.requestException(`${step.id}: this condition does not hold: ${must}`, step.id, must))
-      excused.add(must);
-  }
+  for (const condition of failedConditions(step, facts, recorded).filter(({ excusable }) => excusable))
+    if (await session?.excuse(step.id, condition)) excused.add(condition.must);
   checkStep(step, facts, recorded, excused);
 }
 

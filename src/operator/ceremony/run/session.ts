@@ -9,7 +9,7 @@ import { fail } from '#protocol/base';
 import { isSignedBy, type Signer } from '../../signer.ts';
 import type { ReadBack } from '../cards/read-back.ts';
 import { type Participants, type Person, type Role, signersOf, withRole } from '../participants.ts';
-import { digestConfirmation, type Facts, type SpokenDigest } from '../plan.ts';
+import { type Condition, digestConfirmation, type Facts, type SpokenDigest } from '../plan.ts';
 import { describeSpoken, END, EXCEPTION, SIGNATURE, type Transcript } from '../transcript/transcript.ts';
 
 /** A deviation from the plan, and who takes responsibility for continuing. */
@@ -62,6 +62,8 @@ export class CeremonySession {
   readonly participants: Participants;
   readonly prompter: Prompter;
   readonly #transcript: Transcript;
+  /** The exceptions that people have given for several tokens at once, by their condition. */
+  readonly #sharedExceptions = new Map<string, Exception>();
 
   constructor(participants: Participants, prompter: Prompter, transcript: Transcript) {
     this.participants = participants;
@@ -95,12 +97,17 @@ export class CeremonySession {
   }
 
   /**
-   * Asks for an exception.
+   * Asks for an exception to a condition that does not hold. One that several tokens share is asked for once, and
+   * recorded for each.
    * @returns whether one was recorded; if not, the caller reports the problem
    */
-  async requestException(problem: string, stepId: string, must: string): Promise<boolean> {
-    const exception = await this.prompter.requestException(problem, this.participants);
+  async excuse(stepId: string, { must, sharedBy }: Condition): Promise<boolean> {
+    const scope = sharedBy ? `. Give one reason for all of ${sharedBy.join(', ')}` : '';
+    const problem = `${stepId}: this condition does not hold: ${must}${scope}`;
+    const exception =
+      this.#sharedExceptions.get(must) ?? (await this.prompter.requestException(problem, this.participants));
     if (exception === undefined) return false;
+    if (sharedBy) this.#sharedExceptions.set(must, exception);
     this.#record(exception, stepId, must);
     return true;
   }
@@ -136,8 +143,10 @@ export class CeremonySession {
     const last = this.#transcript.lines.at(-1);
     if (last === undefined || this.#transcript.lines.some(({ step }) => step === END)) return;
     const problem = `the ceremony was interrupted after "${last.step}", line ${last.sequence}, at ${last.time}`;
-    if (!(await this.requestException(problem, last.step, 'the ceremony is performed without interruption')))
+    const exception =
+      (await this.prompter.requestException(problem, this.participants)) ??
       fail('not-confirmed', `${problem}, and nobody gave a reason`);
+    this.#record(exception, last.step, 'the ceremony is performed without interruption');
   }
 
   #requireConfirmed({ confirmed, exceptions }: Reply, person: Person, stepId: string): void {

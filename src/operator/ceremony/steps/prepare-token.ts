@@ -13,6 +13,22 @@ import { describeHsm, HSM_TOPIC, initialiseTokenSteps, inspectStepId, sameHsm } 
 import { tokenStepId } from './create-key.ts';
 import { isEmpty, opensShares } from './node-token.ts';
 
+const NOBODY_HAD_A_PIN = 'nobody had a PIN of it before this ceremony';
+
+/** Lets one exception say who had the first PINs of all adopted tokens, because each of them needs that exception. */
+export function withSharedAdoption(
+  steps: readonly Step<CeremonyWorkspace>[],
+  tokens: readonly NamedToken[],
+): Step<CeremonyWorkspace>[] {
+  const sharedBy = tokens.filter(({ token }) => adoptedPinFile(token) !== undefined).map(({ name }) => name);
+  return steps.map((step) => ({
+    ...step,
+    postconditions: step.postconditions.map((condition) =>
+      condition.must === NOBODY_HAD_A_PIN ? { ...condition, sharedBy } : condition,
+    ),
+  }));
+}
+
 /**
  * Builds the steps that prepare all tokens. People inspect all HSMs first, and the remaining steps need no input.
  * @param forNode whether the tokens must decrypt shares; otherwise they only sign
@@ -66,7 +82,7 @@ function adoptTokenSteps(token: string, expectedLabel: string, forNode: boolean)
           holds: ({ initialised, label }) => initialised === true && label === expectedLabel,
         },
         {
-          must: 'nobody had a PIN of it before this ceremony',
+          must: NOBODY_HAD_A_PIN,
           holds: ({ initialised }) => initialised === false,
           excusable: true,
         },
