@@ -177,8 +177,7 @@ export class Agent {
 
   get settings(): Settings {
     return (
-      this.#settings ??
-      fail('missing', 'there are no settings yet: holdfast appliance install NODE --key KEY')
+      this.#settings ?? fail('missing', 'it has no settings yet: holdfast appliance install NODE --key KEY')
     );
   }
 
