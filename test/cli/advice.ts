@@ -52,7 +52,7 @@ withoutEffects(withHelpAll(program));
 const INCOMPLETE = /^commander\.(missingArgument|missingMandatoryOptionValue|optionMissingArgument|help)$/;
 
 /** @returns the parser's error, or undefined if it accepts the command */
-export function whyRefused({ line, isOnlyNamed }: Advice): string | undefined {
+function whyRefused({ line, isOnlyNamed }: Advice): string | undefined {
   const words = (line.match(/'[^']*'|"[^"]*"|\S+/g) ?? []).map((word) => word.replace(/(?<=\w)…+$/, ''));
   try {
     program.parse(words, { from: 'user' });

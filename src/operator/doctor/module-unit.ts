@@ -24,6 +24,5 @@ const SERVICES_GROUP = 'holdfast-socket';
 /** Builds the option of setpriv that gives a service's user its own groups, that of both services, and `groups`. */
 export function groupsOption(user: string, groups: readonly string[]): string {
   const own = spawnSync('id', ['-G', user], { encoding: 'utf8' }).stdout.trim().split(' ');
-  const shared = spawnSync('getent', ['group', SERVICES_GROUP]).status === 0 ? [SERVICES_GROUP] : [];
-  return `--groups=${[...own, ...shared, ...groups].join(',')}`;
+  return `--groups=${[...own, SERVICES_GROUP, ...groups].join(',')}`;
 }

@@ -12,12 +12,13 @@ import { siteNodes } from '../../deployment/hosts/node-access.ts';
 import { SNAPSHOT_SECRET } from '../../deployment/layout.ts';
 import { type NodeAccess, type SnapshotNode, snapshotNodes } from '../../fleet-snapshots/client.ts';
 import { scanSnapshot } from '../../fleet-snapshots/file.ts';
-import { jobInPlaceOf, jobNodes } from '../../fleet-snapshots/job/nodes.ts';
+import { jobNodes } from '../../fleet-snapshots/job/nodes.ts';
 import { keysLeftBehind } from '../../fleet-snapshots/left-behind.ts';
 import { pinnedEntryFor, planRestore, proposalOf, type RestorePlan } from '../../fleet-snapshots/proposal.ts';
 import { reportToNodes } from '../../fleet-snapshots/report.ts';
 import { restoreSnapshot } from '../../fleet-snapshots/restore.ts';
 import { type Taken, takeSnapshot } from '../../fleet-snapshots/take.ts';
+import { jobInPlaceOf } from '../admin-job.ts';
 import { selectFleet } from './select-fleet.ts';
 
 const SECRET_HELP =

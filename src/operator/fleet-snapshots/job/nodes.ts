@@ -1,12 +1,9 @@
 /** Reaches the nodes with the snapshot job's configuration: on its machine, or in the folder of its admin. */
-import { existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { readAuthorities, readConfiguration } from '#platform/system';
+import { readAuthorities } from '#platform/system';
 import { fail } from '#protocol/base';
 import { type TlsEndpoint, whyUnusable } from '../../clients/node-pages.ts';
-import { SNAPSHOT_JOB_CONFIG } from '../../deployment/layout.ts';
 import { readSnapshotSecret, type SnapshotNode, snapshotNode, unreachableNode } from '../client.ts';
-import { type JobConfig, jobConfig } from './config.ts';
+import type { JobConfig } from './config.ts';
 
 export type JobSettings = Readonly<JobConfig> & { readonly at: (path: string) => string };
 
@@ -26,12 +23,4 @@ export function jobNodes(job: JobSettings): Promise<SnapshotNode[]> {
       return why === undefined ? snapshotNode(endpoint, endpoint.secret) : unreachableNode(endpoint.url, why);
     }),
   );
-}
-
-/** Returns the job's settings if there is no deployment file, because this is the folder of the job's admin. */
-export function jobInPlaceOf(deploymentFile: string): JobSettings | undefined {
-  const file = join(dirname(deploymentFile), SNAPSHOT_JOB_CONFIG);
-  if (existsSync(deploymentFile) || !existsSync(file)) return undefined;
-  const { value, at } = readConfiguration(file, jobConfig);
-  return { ...value, at };
 }
