@@ -105,12 +105,20 @@ is_in_use() {
   grep -qsF "$1/" /proc/[0-9]*/maps || readlink /proc/[0-9]*/cwd | sed 's,$,/,' | grep -qF "$1/"
 }
 
+# The names that installers give a release: its version and measurement, or before 0.10 also the checksum of its archive.
+release_names='[0-9a-f]{64}|[0-9][A-Za-z0-9.+-]*-[0-9a-f]{12}(\.[0-9]+)?'
+
+# Whether the name $1 has the measurement of its folder, or has none. A date in the name of a copy has 12 digits too.
+has_matching_name() {
+  case $1 in *-*) echo "$1" | grep -qF -- "-$(measurement_of "$programs/$1" | cut -c1-12)" ;; esac
+}
+
 # Removes what an interrupted run has left, and each release that has no link and that no process uses.
 # It knows the installers' folders by their names, and leaves all others alone.
 remove_unused_releases() {
-  rm -rf "$programs"/*.new
-  for each in $(ls -t "$programs" | grep -Ex '[0-9a-f]{64}|[A-Za-z0-9.+-]+-[0-9a-f]{12}(\.[0-9]+)?'); do
-    if [ -L "$programs/$each" ] || is_linked "$programs/$each"; then continue; fi
+  for each in $(ls "$programs" | grep -Ex "(release|note|$release_names)\.new"); do rm -rf "${programs:?}/$each"; done
+  for each in $(ls -t "$programs" | grep -Ex "$release_names"); do
+    if [ -L "$programs/$each" ] || is_linked "$programs/$each" || ! has_matching_name "$each"; then continue; fi
     # Installers before release 0.10 made no link to the previous release, which is then the newest of the others.
     if [ ! -L "$link.previous" ]; then ln -s "$each" "$link.previous" || return; continue; fi
     if is_in_use "$programs/$each"; then continue; fi

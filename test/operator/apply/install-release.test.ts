@@ -179,11 +179,31 @@ test('a release stays while its program runs from another working directory', as
   expect(listing()).toContain(name);
 });
 
-test('of the folders that release 0.9 has left, the newest is kept as the previous release', () => {
-  const [older, newer] = ['a'.repeat(64), '0.9.0-bbbbbbbbbbbb'];
-  shell(`cd opt && mkdir ${older} ${newer} && touch -d 2020-01-01 ${older}`);
+test('of the folders that release 0.9 has left, the newest is kept as the previous release', async () => {
+  const [older, { name: newer, file }] = ['a'.repeat(64), await smallRelease(folder, {}, '0.9.0')];
+  shell(`cd opt && mkdir ${older} ${older}.new ${newer} ${newer}.new && tar -xf ${file} -C ${newer}`);
+  shell(`touch -d 2020-01-01 opt/${older}`);
   run('remove_unused_releases');
   expect(listing()).toEqual([first.name, newer, 'current', 'current.previous']);
+});
+
+test('a copy or a file whose name only resembles those of the installers stays', async () => {
+  await patchTo({ LICENSE: '2' });
+  const names = ['0.1.0-202701100107', 'backup-202701100107', '0.2.0.new', 'node.json.new'];
+  for (const name of names) shell(`cp -r opt/${first.name} opt/${name}`);
+  expect(run('remove_unused_releases').status).toBe(0);
+  expect(listing()).toEqual(expect.arrayContaining(names));
+});
+
+test('a unit that runs another release than the linked one is reported', async () => {
+  const next = await patchTo({ LICENSE: '2' });
+  const name = 'a'.repeat(64);
+  shell(`mkdir opt/${name} && cp "$(command -v sleep)" opt/${name}`);
+  const sleeper = spawn(at('opt', name, 'sleep'), ['600']);
+  onTestFinished(() => void sleeper.kill());
+  const { output } = run(`systemctl() { echo ${sleeper.pid}; }; check_release core`, next.measurement);
+  expect(output).toBe(`core runs ${at('opt', name)}
+`);
 });
 
 test('a second installer is refused while the first runs', () => {
