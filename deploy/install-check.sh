@@ -34,7 +34,9 @@ has_old_image() {
 }
 
 check_containers() {
-  for service in $(docker compose config --services); do
+  # On its own line, so that a failure ends the script, and does not pass for a project without services.
+  services=$(docker compose config --services)
+  for service in $services; do
     container=$(container_of "$service")
     if [ -z "$container" ] || [ "$(docker inspect -f '{{.State.Running}}' "$container")" != true ]; then echo "the container $service is not running"
     elif has_old_image "$container"; then echo "the container $service runs an earlier image"

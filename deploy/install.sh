@@ -22,6 +22,8 @@ destination() {
     *) echo "$units/${1#units/}" ;;
   esac
 }
+# The URL of a webhook is a secret, which only the two services may read.
+if grep -q '"eventsUrl"' etc/node.json; then config_mode=640; else config_mode=644; fi
 
 require_system
 lock_releases || refuse 'another installation is running'
@@ -33,12 +35,15 @@ if [ -n "$only_checks" ]; then
   for file in etc/* $(find units launcher -type f); do check_file "$file" "$(destination "$file")"; done
   check_file manifest.note $link/manifest.note
   check_file needrestart.conf /etc/needrestart/conf.d/holdfast.conf
+  check_file holdfast.sysusers.conf /etc/sysusers.d/holdfast.conf
+  [ "$(stat -c %a:%G $etc/node.json 2>/dev/null)" = $config_mode:holdfast-socket ] || echo "$etc/node.json has another mode or group"
   for file in $etc/tls.pem $launcher/node /usr/local/bin/holdfast; do [ -s $file ] || echo "$file is missing"; done
   for mark in restart restart-server certify; do [ ! -f $etc/$mark ] || echo "an interrupted installation has left $etc/$mark"; done
   exit
 fi
 # If this folder was copied over an earlier one, it still has that one's files.
 if [ "$acme" = yes ]; then rm -f tls.pem; else rm -f etc/acme* etc/certificate-is-due.sh units/holdfast-certificate*; fi
+[ "$store_pin" != never ] || rm -f etc/pin-store.sh units/holdfast-pin*
 [ -f tls.pem ] || [ -f etc/acme.env ] || refuse "$PWD/tls.pem is missing: have tls.csr certified, and put the chain there"
 [ ! -f etc/acme.env ] || [ -x /usr/bin/lego ] || refuse 'tls.acme needs the package lego'
 module=units/holdfast-core.service.d/module.conf
@@ -117,13 +122,11 @@ for file in etc/* $(find units -type f); do
     etc/node.json) if [ "$(core_settings "$file")" = "$(core_settings "$to")" ]; then touch $etc/restart-server; else touch $etc/restart; fi ;;
     *) touch $etc/restart ;;
   esac
-  # node.json gets its mode below.
-  case $file in etc/node.json) mode=0600 ;; *) mode=0644 ;; esac
-  put "$file" "$to" -m $mode
+  case $file in etc/node.json) put "$file" "$to" -m $config_mode -g holdfast-socket ;; *) put "$file" "$to" ;; esac
 done
-# The URL of a webhook is a secret, which only the two services may read.
+# Also if its content has not changed.
 chgrp holdfast-socket $etc/node.json
-if grep -q '"eventsUrl"' $etc/node.json; then chmod 0640 $etc/node.json; else chmod 0644 $etc/node.json; fi
+chmod $config_mode $etc/node.json
 if [ ! -f etc/acme.env ] && [ -f $etc/acme.env ]; then
   # The timer would replace the folder's certificate. acme.env goes last, so that a run that is cut short does this again.
   [ ! -f $units/holdfast-certificate.timer ] || systemctl disable --now holdfast-certificate.timer

@@ -12,6 +12,9 @@ etc=/etc/holdfast-snapshot/$fleet unit=holdfast-snapshot@$fleet record=/etc/hold
 . ./install-check.sh
 . ./install-release.sh
 
+# All fleets of this machine share the units, so another fleet's folder may have installed them.
+is_shared_unit() { [ -f "$1" ] && grep -qs "$(checksum "$1")" /etc/holdfast-snapshot/*/revision.checksums; }
+
 for option; do take_option "$option"; done
 require_system
 lock_releases || refuse 'another installation is running'
@@ -19,15 +22,18 @@ if [ -n "$only_checks" ]; then
   check_release
   check_units "$unit.timer"
   for file in etc/* job.env; do [ ! -f "$file" ] || check_file "$file" "$etc/${file##*/}"; done
+  for kind in service timer; do
+    file=$units/holdfast-snapshot@.$kind
+    is_shared_unit $file || check_file holdfast-snapshot.$kind $file
+  done
   ! has_failed "$unit.service" || echo "the last run of $unit.service has failed"
   exit
 fi
 ! is_older || refuse "$older"
 for file in etc/* job.env; do [ ! -f "$file" ] || require_unedited "$etc/${file##*/}" "$file"; done
-# All fleets of this machine share the units, so another fleet's folder may have installed them.
 for kind in service timer; do
   file=$units/holdfast-snapshot@.$kind
-  [ ! -f $file ] || grep -qs "$(checksum $file)" /etc/holdfast-snapshot/*/revision.checksums || require_unedited $file holdfast-snapshot.$kind
+  is_shared_unit $file || require_unedited $file holdfast-snapshot.$kind
 done
 if [ -n "$folder" ] && [ -f /etc/holdfast/node.json ]; then
   echo "warning: this host runs a node. Unless $folder is on another machine, one accident can take both." >&2

@@ -9,12 +9,19 @@ user=holdfast-log
 . ./install-program.sh
 
 record=$home/etc unit=/etc/systemd/system/holdfast-witness.service
+# service/install.sh appends five lines to the generated unit.
+is_generated_unit() {
+  { head -n -5 $unit | cmp -s - service/holdfast-witness.service || head -n -5 $unit | is_recorded /dev/stdin; } &&
+    [ "$(tail -n 5 $unit | checksum /dev/stdin)" = "$(sh service/install.sh --print-settings $user | checksum /dev/stdin)" ]
+}
+
 for option; do take_option "$option"; done
 if [ -n "$only_checks" ]; then
   check_release holdfast-witness
   check_units holdfast-witness
   [ "$acme" = no ] || check_units holdfast-witness-certificate.timer
   for file in $(find etc -type f); do check_file "$file" "$home/$file"; done
+  { [ -f $unit ] && is_generated_unit; } || echo "$unit is missing, or differs from the generated file"
   exit
 fi
 [ ! -d /var/lib/holdfast-publisher ] || refuse 'this machine is the publisher. Whoever took it over would have the keys of both sides: choose another'
@@ -24,11 +31,6 @@ command -v softhsm2-util >/dev/null || refuse 'the log needs the package softhsm
 if [ "$acme" = yes ]; then rm -f etc/tls.pem; else rm -f service/acme.env; fi
 ! is_older || refuse "$older"
 for file in $(cd etc && find . -type f -printf '%P\n'); do require_unedited "$home/etc/$file" "etc/$file"; done
-# service/install.sh appends five lines to the generated unit.
-is_generated_unit() {
-  { head -n -5 $unit | cmp -s - service/holdfast-witness.service || head -n -5 $unit | is_recorded /dev/stdin; } &&
-    [ "$(tail -n 5 $unit | checksum /dev/stdin)" = "$(sh service/install.sh --print-settings $user | checksum /dev/stdin)" ]
-}
 [ ! -f $unit ] || is_generated_unit || require_unedited $unit
 prepare_release
 

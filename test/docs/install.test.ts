@@ -84,6 +84,8 @@ describe('a host with systemd', { timeout: 600_000 }, () => {
     ['rm /opt/holdfast/current/manifest.note', 'manifest.note is missing'],
     ['rm /opt/holdfast/current/LICENSE', 'is damaged'],
     ['rm /usr/local/lib/holdfast-launch/release/launch.ts', 'launch.ts is missing'],
+    ['chmod 0666 /etc/holdfast/node.json', 'another mode or group'],
+    ['touch node-1/units/holdfast-pin.socket', 'holdfast-pin.socket is missing'],
     ['touch /etc/holdfast/restart', 'an interrupted installation'],
   ] as const)(
     'after "%s", --check reports a fault, and an installation mends it',
