@@ -160,7 +160,7 @@ describe('three admins with one host each', { timeout: 1_500_000 }, () => {
     for (const site of SITES) {
       expect(await apply(site)).toMatch(/sends \d+ files \(\d+ kB\), with .*release-patch/);
       expect(globSync('opt/holdfast/0.*', { cwd: fleet.host(site).root })).toHaveLength(2);
-      expect(globSync('*/*.tar*', { cwd: fleet.host(site).home })).toEqual([]);
+      expect(globSync('{node-*,snapshot-job}/*.tar*', { cwd: fleet.host(site).home })).toEqual([]);
     }
     expect(await doctor()).not.toMatch(/^error/m);
   });

@@ -15,7 +15,7 @@ import type { ApplyContext } from './context.ts';
 import type { Host } from './host.ts';
 import type { NodeStatus } from './remote-node.ts';
 
-export const SNAPSHOT_DUE = 'a spare has no recent snapshot';
+const SNAPSHOT_DUE = 'a spare has no recent snapshot';
 
 /** @returns a sentence for each fault */
 export async function findFaults(context: ApplyContext, host: Host): Promise<string[]> {
@@ -27,7 +27,7 @@ export async function findFaults(context: ApplyContext, host: Host): Promise<str
  * @returns whether there are none
  */
 export async function verifyInstalled(context: ApplyContext, host: Host): Promise<boolean> {
-  const faults = await faultsOnMachine(context, host);
+  const faults = await findFaults(context, host);
   for (const fault of faults) say(`${host.target.name} is installed, but ${fault}.`);
   return faults.length === 0;
 }

@@ -4,6 +4,7 @@ import { INSTALLATION_PATH, type InstallationPage, installationPage } from '#pla
 import { decodeText } from '#protocol/api';
 import { fail } from '#protocol/base';
 import { parseBundle, parseSignedEntry } from '#protocol/trust';
+import { fetchInstallation } from '../clients/installation.ts';
 import { fetchReadiness } from '../clients/readiness.ts';
 import type { Inventory } from '../deployment/machines/inventory.ts';
 import { describe } from '../report.ts';
@@ -47,10 +48,11 @@ export class FleetView {
     return this.#inventory.nodes.filter(({ name }) => readiness.get(name)).map(({ url }) => url);
   }
 
-  /** Returns what the nodes that answer say about installations. */
+  /** Returns what the nodes say about installations. It asks the same nodes as `doctor` and the machines' reports. */
   async installationPages(): Promise<InstallationPage[]> {
-    const answers = await Promise.allSettled(this.#inventory.nodes.map(({ url }) => this.#readPage(url)));
-    return answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []));
+    const { nodes, ca } = this.#inventory;
+    const answers = await Promise.all(nodes.map(({ url }) => fetchInstallation(url, ca)));
+    return answers.filter((answer) => typeof answer !== 'string');
   }
 
   /** Whether a node serves an entry of the log that does not permit the release. A node refuses to start with that. */

@@ -5,7 +5,7 @@ import { fail } from '#protocol/base';
 import { LOG_HOST, PUBLISHER, SNAPSHOT_JOB } from '../deployment/layout.ts';
 import { type ApplyContext, expectedNodes, installerFlags } from './context.ts';
 import { Deadline, POLL_MS } from './deadline.ts';
-import { faultsSeenByNodes, needsSnapshot, SNAPSHOT_DUE, verifyInstalled } from './faults.ts';
+import { faultsSeenByNodes, needsSnapshot, verifyInstalled } from './faults.ts';
 import type { Host } from './host.ts';
 import { hasWork, type MachinePlan } from './plan.ts';
 
@@ -50,15 +50,11 @@ export async function installProgram(context: ApplyContext, plan: MachinePlan): 
 }
 
 /**
- * Has the snapshot job take further snapshots while the nodes say that one is due.
- * @returns whether none is due
+ * Has the snapshot job take a few further snapshots while the nodes say that one is due.
+ * @returns false if its installer has failed
  */
 async function coverAllSpares(context: ApplyContext, host: Host): Promise<boolean> {
-  for (let retries = 0; await needsSnapshot(context, host); retries += 1) {
-    if (retries === SNAPSHOT_RETRIES) {
-      say(`${host.target.name} is installed, but ${SNAPSHOT_DUE}.`);
-      return false;
-    }
+  for (let retries = 0; retries < SNAPSHOT_RETRIES && (await needsSnapshot(context, host)); retries += 1) {
     await sleep(SNAPSHOT_PAUSE_MS);
     if ((await host.install([])) !== 0) return false;
   }

@@ -213,14 +213,17 @@ describe('a machine that has all its files', () => {
     expect((await machines.apply()).code).toBe(6);
   });
 
-  test('is installed again if the nodes lose its report during the run', async () => {
+  test('is installed again if the nodes lose its report, and is not finished until they have one', async () => {
     const machines = new LocalMachines();
     const pages = await serveNode(machines, 'node-1');
     machines.add('one');
     await machines.apply();
     const answers = [{ reports: { publisher: { revision: REVISION, config: '', atMs: Date.now() } } }];
     pages['/installation'] = () => answers.shift() ?? {};
-    expect((await machines.apply()).screen).toMatch(/: up to date.*again, because no node has a report/s);
+    expect(await machines.apply()).toEqual({
+      code: 6,
+      screen: expect.stringMatching(/: up to date.*again, because no node has a report.*but no node has/s),
+    });
     expect(machines.runs('one')).toBe(2);
   });
 
