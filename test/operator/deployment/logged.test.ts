@@ -223,7 +223,7 @@ test("the publisher's installer refuses a folder that lacks its tokens", async (
   const install = () => {
     // Stub the program's installer, so that the test changes nothing on this machine.
     const stub =
-      'home=$PWD/none\nrefuse() { echo "$*" >&2; exit 1; }\nis_older() { false; }\nrequire_unedited() { :; }\ninstall_program() { echo installs; exit; }\n';
+      'home=$PWD/none only_checks=\nprepare_release() { :; }\nrefuse() { echo "$*" >&2; exit 1; }\nis_older() { false; }\nrequire_unedited() { :; }\ninstall_program() { echo installs; exit; }\n';
     writeFileSync(at('publisher/install-program.sh'), stub);
     return ran('sh', [at('publisher/install.sh')]);
   };
