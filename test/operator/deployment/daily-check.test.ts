@@ -149,9 +149,10 @@ describe('the webhook and the daily check', { timeout: 300_000 }, () => {
   });
 
   test("the advice to count the shares runs as printed, in the deployment's folder and in an admin's", async () => {
+    // The user has a passcode and a recovery code.
     const command = 'holdfast operator shares';
     for (const { screen } of [await fleet.try(command), await asAdmin('bea', command)])
-      expect(screen).toMatch(/3 of 3 +1 +intact/);
+      expect(screen).toMatch(/3 of 3 +2 +intact/);
   });
 
   test("only the snapshot job's admin can take a snapshot", async () => {
