@@ -122,7 +122,7 @@ const SEARCHES = {
   upgrade: 'operate/upgrade.html',
   Electron: 'integrate/desktop.html',
   'lost phone': 'integrate/sdk.html#a-lost-device',
-  'forgot passcode': 'integrate/sdk.html#a-forgotten-passcode',
+  'forgot passcode': 'integrate/passcode.html#a-forgotten-passcode',
 };
 
 test(
