@@ -1,7 +1,13 @@
 /** Tests that `verifyNotices` accepts only what a node of the fleet entry has signed for this tenant. */
+import { DatabaseSync } from 'node:sqlite';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { accountIdOf, verifyNotices } from '../../../src/client/platforms/backend/notices/index.ts';
+import {
+  accountIdOf,
+  noticeService,
+  sqliteNoticeStore,
+  verifyNotices,
+} from '../../../src/client/platforms/backend/notices/index.ts';
 import { signedHeaders } from '../../../src/platform/http/message-signatures.ts';
 import { NO_ID, toBase64url } from '../../../src/protocol/base/bytes.ts';
 import { makeEntry } from '../../../src/protocol/fleet/entry.ts';
@@ -48,6 +54,26 @@ it('`verifyNotices` accepts the fleet entry, the headers and the body in each su
           { ...NOTICE, ...signer, receivedMs: expect.closeTo(Date.now(), -5) },
         ]);
   expect(verifyNotices(fleet, ...(await posted({ notices: [] })))).toEqual([]);
+});
+
+it('`noticeService` sends a message once, and reads no endless body', async () => {
+  const sent: string[] = [];
+  const store = sqliteNoticeStore(new DatabaseSync(':memory:'));
+  const { receive, sendDue } = noticeService({ fleet, store, send: ({ kind }) => sent.push(kind) });
+  const post = (init: object) => receive(new Request('https://app.invalid', { method: 'POST', ...init }));
+  const [headers, body] = await posted({ notices: [{ ...NOTICE, event: 'locked', way: 'passcode' }] });
+  for (const _ of [1, 2]) {
+    expect((await post({ headers, body })).status).toBe(204);
+    await sendDue(Date.now() + 120_000);
+  }
+  expect(sent).toEqual(['locked']);
+
+  let pieces = 0;
+  const long = new ReadableStream({
+    pull: (stream) => (++pieces > 100 ? stream.close() : stream.enqueue(new Uint8Array(100_000))),
+  });
+  await expect(post({ headers, body: long, duplex: 'half' })).rejects.toMatchObject({ code: 'malformed' });
+  expect(pieces).toBeLessThan(20);
 });
 
 it('`verifyNotices` rejects a request in which any character is changed', async () => {

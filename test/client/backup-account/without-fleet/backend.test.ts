@@ -11,6 +11,7 @@ import {
   type DeletionBackend,
   type DeletionRequest,
   deleteAccount,
+  historyHandler,
 } from '../../../../src/client/platforms/backend/history/index.ts';
 import { createSigner } from '../../../../src/client/platforms/backend/signer/index.ts';
 import { codeBlocks, ROOT } from '../../../docs/pages.ts';
@@ -41,7 +42,21 @@ test('the signer makes a token for one user and device, which further claims can
   );
   expect(payload).toMatchObject({ sub: 'dana', cnf: { jkt: 'device' }, client_id: 'vault', plan: 'paid' });
   expect(protectedHeader.kid).toBe(await calculateJwkThumbprint(jwks.keys[0] ?? {}));
+  await expect(sign('', 'device')).rejects.toMatchObject({ code: 'malformed' });
   await expect(createSigner({ pem: 'no key', ...names })).rejects.toMatchObject({ code: 'configuration' });
+});
+
+test('far beyond the quota, the handler signs a record for a rotation, but no data in "keys/"', async () => {
+  const listing =
+    '<ListBucketResult><IsTruncated>false</IsTruncated><Contents><Key>dana/packs/a</Key><Size>9000000</Size></Contents><Contents><Key>dana/keys/a</Key><Size>100000</Size></Contents></ListBucketResult>';
+  const access = { url: 'https://bucket.invalid/b', accessKeyId: 'a', secretAccessKey: 'b' };
+  const bucket = { ...access, isVersioned: false, fetch: async () => new Response(listing) };
+  const handler = historyHandler({ bucket, quotaBytes: 1e6 });
+  const sizes = { 'packs/b': 1024, 'keys/b': 1024, 'keys/c': 100_000, 'keys/d': 100_000 };
+  const requests = Object.entries(sizes).map(([name, bytes]) => ({ operation: 'put', name, bytes }));
+  const request = new Request('https://app.invalid', { method: 'POST', body: JSON.stringify({ requests }) });
+  const { urls } = await (await handler.handle(request, 'dana')).json();
+  expect(urls.map(Boolean)).toEqual([false, true, true, false]);
 });
 
 function backendWith(optionsFor: DeletionBackend['optionsFor']) {

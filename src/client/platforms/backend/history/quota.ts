@@ -13,11 +13,19 @@ import type { Bucket } from './bucket.ts';
 const SPARE_MARKERS = 10_000;
 /** The minimum size charged for an object. No history has a smaller non-empty object. */
 const OBJECT_BYTES_MIN = 1024;
+/**
+ * How much of `keys/` is admitted whatever the quota says. Otherwise a lowered quota, or a thief who fills it, would
+ * keep the owner from replacing a stolen key.
+ */
+const KEY_FOLDER_BYTES = 262_144;
 /** How long a count is reused. For that long, uploads that another process has signed stay unnoticed. */
 const RECOUNT_MS = 60_000;
 
 interface Account {
+  /** The prefix of the user's objects in `keys/`. */
+  readonly keyFolder: string;
   storedBytes: number;
+  keyFolderBytes: number;
   markersLeft: number;
   countedAtMs: number;
   readonly signed: Map<string, { readonly bytes: number; readonly atMs: number }>;
@@ -31,13 +39,22 @@ interface Upload {
   readonly limitBytes: number;
 }
 
+function fitsKeyFolder({ keyFolder, keyFolderBytes, signed }: Account, key: string, bytes: number): boolean {
+  if (!key.startsWith(keyFolder)) return false;
+  let total = keyFolderBytes + bytes;
+  for (const [name, put] of signed) if (name !== key && name.startsWith(keyFolder)) total += put.bytes;
+  return total <= KEY_FOLDER_BYTES;
+}
+
 /** Charges an upload to the account if it fits, and tells whether it did. */
-function admit({ storedBytes, markersLeft, signed }: Account, { key, size, limitBytes }: Upload): boolean {
+function admit(account: Account, { key, size, limitBytes }: Upload): boolean {
+  const { storedBytes, markersLeft, signed } = account;
   // Charge the larger size, because the URL of an earlier request for this name stays valid.
   const bytes = Math.max(charged(size), signed.get(key)?.bytes ?? 0);
   let total = storedBytes + bytes;
   for (const [name, put] of signed) if (name !== key) total += put.bytes;
-  const fits = bytes === 0 ? signed.size < markersLeft : total <= limitBytes;
+  const fits =
+    bytes === 0 ? signed.size < markersLeft : total <= limitBytes || fitsKeyFolder(account, key, bytes);
   if (fits) signed.set(key, { bytes, atMs: Date.now() });
   return fits;
 }
@@ -73,10 +90,19 @@ export class Quotas {
   /** @param nowMs when the listing began */
   #count(prefix: string, objects: readonly StoredObject[], nowMs: number): Account {
     const signed: Account['signed'] = new Map(this.#accounts.get(prefix)?.signed);
-    const account = { storedBytes: 0, markersLeft: SPARE_MARKERS, countedAtMs: nowMs, signed };
+    const keyFolder = `${prefix}keys/`;
+    const account = {
+      keyFolder,
+      storedBytes: 0,
+      keyFolderBytes: 0,
+      markersLeft: SPARE_MARKERS,
+      countedAtMs: nowMs,
+      signed,
+    };
     let settledAtMs = nowMs - URL_LIFETIME_MS;
     for (const { name, bytes } of objects) {
       account.storedBytes += charged(bytes);
+      if (name.startsWith(keyFolder)) account.keyFolderBytes += charged(bytes);
       account.markersLeft += bytes === 0 ? -1 : 2;
       const put = signed.get(name);
       if (put?.bytes !== charged(bytes)) continue;

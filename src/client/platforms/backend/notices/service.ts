@@ -1,5 +1,5 @@
 /** Receives the nodes' notices, and sends one message for each request (docs/integrate/notifications.md). */
-import { systemClock } from '#protocol/base';
+import { fail, readAtMost, systemClock } from '#protocol/base';
 import { sleep } from '../../../vault/transport/abort.ts';
 import { dueMessages, GATHER_MS, type NoticeMessage } from './messages.ts';
 import type { NoticeStore } from './store.ts';
@@ -29,6 +29,8 @@ export interface NoticeService {
 }
 
 const INTERVAL_MS = 10_000;
+/** Anybody can post to the webhook, and the body is read before its signature is checked. A node sends 100 short notices. */
+const BODY_BYTES_MAX = 1_000_000;
 
 /**
  * Makes the service behind your webhook. Run only one for each store.
@@ -57,8 +59,10 @@ export function noticeService({ fleet, store, send }: NoticeServiceOptions): Not
 
   return {
     async receive(request) {
-      for (const notice of verifyNotices(fleet, request.headers, await request.text()))
-        await store.add(notice);
+      const body = await readAtMost(request, BODY_BYTES_MAX).catch((error: unknown) =>
+        fail('malformed', `the body is incomplete, or has more than ${BODY_BYTES_MAX} bytes`, {}, error),
+      );
+      for (const notice of verifyNotices(fleet, request.headers, body)) await store.add(notice);
       return new Response(null, { status: 204 });
     },
     sendDue,
