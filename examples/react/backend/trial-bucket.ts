@@ -25,7 +25,8 @@ export function trialBucket(folder: string): express.Handler[] {
     );
   }
   return [
-    express.static(folder, { redirect: false }),
+    // Never serve an upload as a page: its script would run in the app's origin, which has the key.
+    express.static(folder, { redirect: false, setHeaders: (response) => response.type('bin') }),
     express.raw({ type: () => true, limit: '256mb' }),
     answer,
   ];
