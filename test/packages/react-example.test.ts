@@ -243,7 +243,7 @@ describe('without a fleet', { timeout: 900_000 }, () => {
     await page.reload();
     await page.locator('.alert').waitFor();
     await sees(page, 'Notes of bo', 'vanished-photo');
-    await click(page, 'Bring them back');
+    await click(page, 'Bring it back');
     await expectPhoto(page);
     await click(page, 'Delete');
     await expectNotes(page, []);

@@ -1,14 +1,32 @@
 /** Turns backups off for all devices. `BackupAccount` documents these actions. */
 import type { Deletion } from '../../vault/deletion/delete.ts';
-import type { FleetContext } from '../context.ts';
+import type { AccountReading } from '../../vault/reading/reading.ts';
+import type { ActionContext, FleetContext } from '../context.ts';
 import type { Device } from '../device/device.ts';
 import { activate, canApprove, ownerIn, withKey } from '../device/key-list.ts';
 import type { ConfirmOptions, DeletionOptions } from '../options.ts';
 import type { RequirePerson } from '../person-check.ts';
-import { type ActionResult, requireAccepted, waitUntil } from '../results.ts';
+import { type ActionResult, askFor, EarlyResult, waitUntil } from '../results.ts';
 import { dropCancelKey } from './cancel-key.ts';
 import { requireApprover } from './guards.ts';
 import { claimantOf } from './reset-order.ts';
+
+/** Says where backups stop. Nothing that this device can write stops a device with another key. */
+export const describeStop = (reading: AccountReading | undefined): string =>
+  reading?.otherKeys === undefined
+    ? 'Backups will stop on all your devices.'
+    : 'Backups will stop on all your devices, except those that use another key.';
+
+/** @throws the result `confirm` unless the person has accepted that backups stop */
+export function requireStopAccepted(
+  { reading, vault }: ActionContext,
+  accept: ConfirmOptions['accept'],
+): void {
+  if (accept?.includes('backups')) return;
+  const question = askFor('backups', accept);
+  const aboutKey = vault ? question.message : 'Only your printed key will open the backups made so far.';
+  throw new EarlyResult({ ...question, message: `${describeStop(reading)} ${aboutKey}` });
+}
 
 export async function turnOff(
   context: FleetContext,
@@ -18,7 +36,7 @@ export async function turnOff(
   const { device, vault, reading, signal } = context;
   if (reading.isEmpty) return finishDeletion(device, []);
   const current = requireApprover(context);
-  requireAccepted('backups', accept);
+  requireStopAccepted(context, accept);
   requirePerson();
   await device.noteBeforeChange({ isInDoubt: true });
   // An earlier key may still own part of the account. Its approval lets that part be deleted immediately too.
@@ -40,7 +58,7 @@ export async function requestDeletion(
   { accept, resetOrder }: DeletionOptions,
 ): Promise<ActionResult> {
   const { device, vault, reading, signal } = context;
-  if (!reading.isEmpty) requireAccepted('backups', accept);
+  if (!reading.isEmpty) requireStopAccepted(context, accept);
   const approval = resetOrder && { resetOrder, owners: [claimantOf(context, resetOrder)] };
   await device.noteBeforeChange({ isInDoubt: true });
   return finishDeletion(device, await vault.account.delete({ ...approval, signal }));

@@ -54,6 +54,8 @@ export interface StoredKey extends KeyName, Pick<DeviceKey, 'isExposed' | 'isUnf
   readonly replaces?: readonly string[] | undefined;
   /** The ids of the keys that the person gave up when they began with this one. */
   readonly abandoned?: readonly string[] | undefined;
+  /** The ids of the keys whose backups the person has asked to delete. It counts only once this key is turned off. */
+  readonly abandonedIfOff?: readonly string[] | undefined;
 }
 
 /**

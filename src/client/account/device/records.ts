@@ -28,6 +28,7 @@ const storedKey = {
   endedBy: v.optional(v.picklist(['replaced', 'off'])),
   replaces: v.optional(v.array(v.string())),
   abandoned: v.optional(v.array(v.string())),
+  abandonedIfOff: v.optional(v.array(v.string())),
 };
 
 /** The key list as it is stored. Keys without a private part stand apart, because release 0.9 takes them for damage. */
@@ -138,8 +139,10 @@ export interface Notes {
   readonly stateId?: Id | undefined;
   /** When the person asked to start over, while the storage decides. */
   readonly startOverAtMs?: number | undefined;
-  /** The ids of the passkeys that this device has added to the storage, or removed from it. */
+  /** The ids of the passkeys that this device has added to the storage, and not removed. */
   readonly ownPasskeys?: readonly Id[] | undefined;
+  /** The ids of the passkeys that this device has removed from the storage. */
+  readonly removedPasskeys?: readonly Id[] | undefined;
   /** Names the key, and its earlier keys, once the fleet's key history has them. */
   readonly keyHistory?: string | undefined;
   /** The keeper of the key that a sign-out has removed. The app may not have deleted its data yet. */

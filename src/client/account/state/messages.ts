@@ -70,7 +70,11 @@ export function describeWithoutFleet(
   alert: AlertDetails,
   { source, isDeposited }: AccountReading,
 ): string | undefined {
-  if (source !== 'storage' || alert.kind !== 'unfinished-rotation') return undefined;
+  if (source !== 'storage') return undefined;
+  // The device also shows this alert if its key was turned off while another is in use.
+  if (alert.kind === 'key-replaced')
+    return 'Your key was replaced on another device, or turned off, so backups have stopped here. Unlock with your current key. If that was not you, change your account’s password, and start over.';
+  if (alert.kind !== 'unfinished-rotation') return undefined;
   if (!alert.needsNewKey)
     return 'Your new key is in use, but your other devices have not been told yet. This will be tried again.';
   const nextStep = isDeposited

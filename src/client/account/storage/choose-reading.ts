@@ -49,11 +49,15 @@ export const blankReading = (account: Id, nowMs: number): AccountReading => ({
   conflicts: [],
 });
 
-/** Lists the passkeys that may open a key that is in use. Only that key can show which of them are authentic. */
+/**
+ * Lists the passkeys of the keys that have a record or backups. Those of a key with a marker come last, but stay,
+ * because only that key can show whether the marker is authentic.
+ */
 export function unverifiedPasskeys(listing: KeyListing): readonly KeyObject[] {
-  const live = new Set(listing.liveKeyIds);
-  return listing.objects
-    .filter(({ kind, keyId }) => kind === 'passkey' && live.has(keyId))
+  const keyIds = new Set([...listing.liveKeyIds, ...listing.recordedKeyIds, ...listing.keyIds]);
+  const passkeys = listing.objects.filter(({ kind }) => kind === 'passkey');
+  return [...keyIds]
+    .flatMap((id) => passkeys.filter(({ keyId }) => keyId === id))
     .slice(0, UNVERIFIED_PASSKEYS_MAX);
 }
 
@@ -67,10 +71,11 @@ function foreignKeyIds({ keys, listing, fleet }: ReadingInput): readonly string[
   const known = new Set(
     keys
       .filter(isAccountedFor)
-      .flatMap(({ key, replaces = [], abandoned = [] }) => [
+      .flatMap(({ key, endedBy, replaces = [], abandoned = [], abandonedIfOff = [] }) => [
         ...(key ? [idOf(key)] : []),
         ...replaces,
         ...abandoned,
+        ...(endedBy === 'off' ? abandonedIfOff : []),
       ]),
   );
   return listing.keyIds.filter((id) => !known.has(id));
@@ -99,11 +104,12 @@ function storedMethods({
       methods: unverifiedPasskeys(listing).map((object) => ({ id: passkeyIdOf(object), kind: 'passkey' })),
       slots: [],
     };
-  const { ownPasskeys = [] } = notes;
-  const slots = [...new Set([...passkeys.map(({ id }) => id as Id), ...ownPasskeys])].map(
+  const { ownPasskeys = [], removedPasskeys = [] } = notes;
+  const slots = [...new Set([...passkeys.map(({ id }) => id as Id), ...removedPasskeys])].map(
     (slot): MethodSlot => {
       const method = passkeys.find(({ id }) => id === slot);
-      return { slot, isWrittenHere: ownPasskeys.includes(slot), ...(method && { method }) };
+      const isWrittenHere = (method ? ownPasskeys : removedPasskeys).includes(slot);
+      return { slot, isWrittenHere, ...(method && { method }) };
     },
   );
   return { methods: passkeys, slots };

@@ -61,12 +61,15 @@ export class KeyListing {
     };
   }
 
+  /** Returns the ids of the keys that seem to have a record. */
+  get recordedKeyIds(): readonly string[] {
+    return [...new Set(this.objects.filter(isRecord).map(({ keyId }) => keyId))];
+  }
+
   /** Returns the ids of the keys that seem to be in use: they have a record, and nothing that is named like a marker. */
   get liveKeyIds(): readonly string[] {
     const marked = new Set(this.objects.filter(({ kind }) => isMarker(kind)).map(({ keyId }) => keyId));
-    return [...new Set(this.objects.filter(isRecord).map(({ keyId }) => keyId))].filter(
-      (id) => !marked.has(id),
-    );
+    return this.recordedKeyIds.filter((id) => !marked.has(id));
   }
 
   /** Returns the ids of the keys that seem to have backups, or to be in use. */

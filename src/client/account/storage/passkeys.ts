@@ -37,10 +37,20 @@ const OWN_PASSKEYS_MAX = 32;
 
 const WRONG: ActionResult = { kind: 'wrong', message: 'This passkey does not open your backups.' };
 
-/** Notes a change as this device's, so that it raises no alert here. */
-function noteOwnPasskey(device: Device, name: string): Promise<void> {
+/** Notes a new passkey as this device's, so that it raises no alert here. */
+function noteAdded(device: Device, name: string): Promise<void> {
   const { ownPasskeys = [] } = device.notes;
   return device.note({ ownPasskeys: [...ownPasskeys, passkeyIdOf({ name })].slice(-OWN_PASSKEYS_MAX) });
+}
+
+/** Notes a removal as this device's. If the storage brings the passkey back, that raises an alert. */
+function noteRemoved(device: Device, object: KeyObject): Promise<void> {
+  const { ownPasskeys = [], removedPasskeys = [] } = device.notes;
+  const id = passkeyIdOf(object);
+  return device.note({
+    ownPasskeys: ownPasskeys.filter((other) => other !== id),
+    removedPasskeys: [...removedPasskeys, id].slice(-OWN_PASSKEYS_MAX),
+  });
 }
 
 /** Makes a passkey on an authenticator. It stores nothing. */
@@ -69,7 +79,7 @@ export async function putPasskey(
   passkey: PasskeySecret,
 ): Promise<void> {
   const name = newName(epochOf(key), 'passkey');
-  await noteOwnPasskey(device, name);
+  await noteAdded(device, name);
   await sources.storage.put(name, sealPasskey(key, name, passkey));
 }
 
@@ -96,7 +106,7 @@ export async function removePasskey(context: StorageContext, id: string): Promis
   const found = requireListing(context.sources)
     .of(key)
     .passkeys.filter((object) => passkeyIdOf(object) === id);
-  for (const { name } of found) await noteOwnPasskey(context.device, name);
+  for (const object of found) await noteRemoved(context.device, object);
   await context.sources.storage.removePasskeys(key, found);
   const message =
     'The passkey is removed. Delete it from its device or password manager too. If somebody else may have it, replace your key.';
@@ -144,7 +154,11 @@ async function unwrapWith(
 export async function recoverWithPasskey(device: Device, sources: Sources): Promise<RecoveredKey> {
   const { fleet, fleetError, storageError } = sources;
   const { authenticators: given, relyingParty } = device.session.options.passkeys ?? {};
-  const offered = await offeredPasskeys(sources, relyingParty?.id);
+  const offered = await offeredPasskeys(sources, relyingParty?.id).catch((error: unknown) => {
+    // A storage that fails must not keep the owner from cancelling a reset with one of the fleet's passkeys.
+    if (fleet?.reading.methods.some(({ kind }) => kind === 'passkey')) return [];
+    throw error;
+  });
   const domain = offered[0]?.passkey.relyingParty;
   if (domain === undefined) {
     if (fleet !== undefined) return recoverKey(fleet, { passkey: true });

@@ -1,11 +1,11 @@
 /** Turns backups off by a marker in the storage. */
 import { requireCurrentKey, requireFleet } from '../actions/guards.ts';
-import { turnOff as turnOffInFleet } from '../actions/turn-off.ts';
+import { requireStopAccepted, turnOff as turnOffInFleet } from '../actions/turn-off.ts';
 import type { StorageContext } from '../context.ts';
 import { keeperOf, lastKeyIn, ownerKeyOf, withKey } from '../device/key-list.ts';
 import type { ConfirmOptions } from '../options.ts';
 import type { RequirePerson } from '../person-check.ts';
-import { type ActionResult, askFor, NEEDS_FLEET } from '../results.ts';
+import { type ActionResult, NEEDS_FLEET } from '../results.ts';
 import { requireListing } from './guards.ts';
 import { withoutPendingKeys } from './key-rules.ts';
 
@@ -15,7 +15,8 @@ const TURNED_OFF: ActionResult = { kind: 'done', message: 'Backups are off.' };
 async function markOff({ device, sources }: StorageContext, key: string, givesUpAll: boolean): Promise<void> {
   const listing = requireListing(sources);
   // Save this first, so that the device shows `off` even if the call is interrupted after the marker.
-  if (givesUpAll) await device.updateKeys((keys) => withKey(keys, key, { abandoned: listing.keyIds }));
+  const abandonedIfOff = givesUpAll ? listing.keyIds : undefined;
+  await device.updateKeys((keys) => withKey(keys, key, { abandonedIfOff }));
   await sources.storage.mark(key, 'off');
   // No alert must blame another device. Note this only now, or a failed call would silence somebody else's marker.
   await device.note({ dismissed: [...(device.notes.dismissed ?? []), `key-deleted ${ownerKeyOf(key)}`] });
@@ -39,12 +40,7 @@ export async function turnOff(
   }
   if (reading.isDeposited) return NEEDS_FLEET;
   const key = (isRepeated && last.key) || requireCurrentKey(context);
-  if (!isRepeated && !options.accept?.includes('backups')) {
-    const question = askFor('backups', options.accept);
-    const message =
-      'Backups will stop on all your devices. Only your printed key will open the backups made so far.';
-    return vault === undefined ? { ...question, message } : question;
-  }
+  if (!isRepeated) requireStopAccepted(context, options.accept);
   requirePerson();
   // Mark the key before the fleet deletes it. After an interruption, apps without a profile would otherwise go on.
   await markOff(context, key, givesUpAll);

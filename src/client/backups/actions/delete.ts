@@ -1,6 +1,7 @@
 /** Deletes one device's backup, or turns backups off and deletes everything. */
 import { fail, systemRandom, toHex } from '#protocol/base';
 import { turnOff } from '../../account/actions/by-source.ts';
+import { describeStop } from '../../account/actions/turn-off.ts';
 import { BackupAccount } from '../../account/backup-account.ts';
 import { type ActionResult, EarlyResult, STATE_CHANGED } from '../../account/results.ts';
 import { betweenReadings } from '../../account/runner.ts';
@@ -138,7 +139,8 @@ export async function deleteEverything(
   if (screen !== 'on' && screen !== 'off') refuse('no-key', 'Unlock your backups first.');
   if (!accept?.includes('backups') || !accept.includes('backed-up-data')) {
     const listed = describeBackups((await listBackups(context)).map(({ info }) => info));
-    const question = `Backups will be turned off on all your devices, and all backups will be deleted for good, also those of earlier keys.${listed}`;
+    const stop = describeStop(await context.account.lastReading());
+    const question = `${stop} All backups will be deleted for good, also those of earlier keys.${listed}`;
     ask('backed-up-data', question, [...(accept ?? []), 'backups']);
   }
   requirePerson();

@@ -93,7 +93,7 @@ export function dataAlertsOf(alertInput: AlertInput): DataAlert[] {
       isUrgent,
       message: describeAlert(details, record, account.screen === 'off'),
       actions: [],
-      answers: answers.filter((id) => id !== false).map((id) => ({ id, label: labelOf(details.kind, id) })),
+      answers: answers.filter((id) => id !== false).map((id) => ({ id, label: labelOf(details, id) })),
     }))
     .filter(({ id }) => !record.dismissed.includes(id));
 }

@@ -32,7 +32,17 @@ const OWN_LABELS: Readonly<Partial<Record<Kind, Partial<typeof LABELS>>>> = {
   'no-recent-backup': { retry: 'Back up now' },
 };
 
-export const labelOf = (kind: Kind, answer: AnswerId): string => OWN_LABELS[kind]?.[answer] ?? LABELS[answer];
+/** The labels of an alert that is about one file or folder, where they differ. */
+const SINGULAR_LABELS: typeof OWN_LABELS = {
+  'vanished-files': { restore: 'Bring it back', 'give-up': 'I deleted it' },
+  'unrestored-files': { restore: 'Replace this device’s file', 'give-up': 'Go on without it' },
+};
+
+export function labelOf(alert: DataAlertDetails, answer: AnswerId): string {
+  const isAboutOne = 'names' in alert && alert.names.length === 1;
+  const singular = isAboutOne ? SINGULAR_LABELS[alert.kind]?.[answer] : undefined;
+  return singular ?? OWN_LABELS[alert.kind]?.[answer] ?? LABELS[answer];
+}
 
 export const describeBackupAt = (timeMs: number | undefined): string =>
   timeMs === undefined ? 'an earlier backup' : `the backup of ${formatTime(timeMs)}`;
@@ -136,7 +146,7 @@ export function describeAlert(alert: DataAlertDetails, record: BackupRecord, isO
     case 'vanished-data':
       return `Much of your data has vanished since ${describeBackupAt(alert.timeMs)}. If you did not delete it, restore that backup.`;
     case 'vanished-files':
-      return `${describeFiles(alert.names)} vanished from this device, wholly or in part. If that was not you, bring them back. They stay in your backups until you answer.`;
+      return describeVanishedFiles(alert);
     case 'unrestored-files':
       return describeUnrestoredFiles(alert, record);
     case 'storage-full':
@@ -154,6 +164,11 @@ export function describeAlert(alert: DataAlertDetails, record: BackupRecord, isO
     case 'check-due':
       return 'Your key was replaced. To be sure that the lost device has damaged nothing, check your backups on Wi-Fi.';
   }
+}
+
+function describeVanishedFiles({ names }: Details<'vanished-files'>): string {
+  const advice = names.length === 1 ? 'bring it back. It stays' : 'bring them back. They stay';
+  return `${describeFiles(names)} vanished from this device, wholly or in part. If that was not you, ${advice} in your backups until you answer.`;
 }
 
 function describeIdleBackup(alert: Details<'idle-backup'>): string {
@@ -174,7 +189,8 @@ function describeUnrestoredFiles(
     refused.length > 0 ? ` This device cannot hold the name or size of ${refused.length} of them.` : '';
   const inUse = awaited.flatMap(({ files }) => files.filter(({ isInUse }) => isInUse));
   const open = inUse.length > 0 ? ` The app has ${inUse.length} of them open, so it needs an update.` : '';
-  return `${describeFiles(names)} could not be restored.${why}${open} What is left of them stays in your backups until you go on without them.`;
+  const them = names.length === 1 ? 'it' : 'them';
+  return `${describeFiles(names)} could not be restored.${why}${open} What is left of ${them} stays in your backups until you go on without ${them}.`;
 }
 
 function describeFullStorage({ names, neededBytes, holders }: Details<'storage-full'>): string {

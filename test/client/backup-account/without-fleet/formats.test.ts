@@ -24,6 +24,14 @@ test('a record opens only under its own name, whose tag serves no other kind', (
     expect(objects.isAuthentic(epoch, parsed(name.replace('.key.', `.${kind}.`)))).toBe(false);
 });
 
+test('a passkey gives no key that has not made its name', () => {
+  const { name } = golden.passkey;
+  const prfValue = new Secret(new Uint8Array(32));
+  const given = { relyingParty: 'a.example', credentialId: new Uint8Array(8), prfValue, label: 'Laptop' };
+  const passkey = objects.parsePasskey(objects.sealPasskey('0a'.repeat(32), name, given));
+  expect(objects.unwrapKey(parsed(name), passkey ?? expect.unreachable(), prfValue)).toBeUndefined();
+});
+
 test('a passkey opens only with its value, its name and all its members', () => {
   const { name, text } = golden.passkey;
   const passkey = objects.parsePasskey(Buffer.from(text)) ?? expect.unreachable();

@@ -45,7 +45,7 @@ export class World {
   /** The objects that listings leave out. */
   hides: (name: string) => boolean = () => false;
   /** The requests that fail. */
-  fails: (operation: 'put' | 'list', name: string) => boolean = () => false;
+  fails: (operation: 'put' | 'list' | 'get', name: string) => boolean = () => false;
   /** Whether the server refuses the folder `keys/`, as one that was written for release 0.9 may. */
   refusesKeys = false;
   #fleet: MemoryFleet | undefined;
@@ -55,6 +55,10 @@ export class World {
     put: async (name, ...rest) => {
       if (this.fails('put', name)) throw new Error('the put fails');
       await this.honest.put(name, ...rest);
+    },
+    get: async (name, ...rest) => {
+      if (this.fails('get', name)) throw new Error('the download fails');
+      return this.honest.get(name, ...rest);
     },
     list: async (prefix, call) => {
       if (this.refusesKeys && prefix === 'keys/') throw new HoldfastError('configuration', 'HTTP 403');
@@ -171,6 +175,11 @@ export class Phone {
     const { backups } = this;
     writeFileSync(join(this.#home, 'data/note.txt'), text);
     return (await backups.backUp()).kind;
+  }
+
+  removeNote(): void {
+    rmSync(join(this.#home, 'data/note.txt'));
+    writeFileSync(join(this.#home, 'data/other.txt'), 'Other');
   }
 
   async restore(): Promise<string> {
