@@ -9,7 +9,7 @@ import { githubAnchor, likeGitHub } from './markdown.mjs';
  * @param {string} url of a section
  */
 const boostDocument = (url) => {
-  if (/\/(api|spec)\/[^/]*$/.test(url)) return 0.1;
+  if (/\/(api|api\/verify|spec)\/[^/]*$/.test(url)) return 0.1;
   if (/\/operate\/(appliance|tpm-custody|kubernetes)\./.test(url)) return 0.4;
   return /\/reference\/[^/]*$/.test(url) ? 0.5 : 1;
 };
