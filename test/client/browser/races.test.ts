@@ -117,3 +117,18 @@ it('a second tab gets its database back after a restore that the app refuses', a
   expect(await tab.restore()).toMatchObject({ reason: 'cannot-open' });
   await expect.poll(() => second.notes(), { timeout: 60_000, interval: 500 }).toEqual(['own']);
 });
+
+it('a restore gives up, and changes nothing, while a suspended tab keeps the database open', async () => {
+  const { tab } = await usedSite({ kind: 'dexie' });
+  await tab.add('unsaved');
+  // A suspended tab keeps its lock, and answers no message.
+  await tab.page.evaluate(`new Promise((locked) =>
+    navigator.locks.request('holdfast users of /app/notes.json', { mode: 'shared' }, () =>
+      new Promise((resume) => locked(void (globalThis.resume = resume)))))`);
+  expect([await tab.restore(), await tab.notes()]).toMatchObject([
+    { kind: 'unavailable' },
+    ['hello', 'unsaved'],
+  ]);
+  await tab.page.evaluate('resume()');
+  expect([await tab.restore(), await tab.notes()]).toMatchObject([DONE, ['hello']]);
+});

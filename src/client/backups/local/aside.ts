@@ -64,10 +64,12 @@ export async function removeAside(context: BackupsContext, id: string): Promise<
 
 /** Removes the `aside` entries of restores that have replaced nothing, and have nothing left to replace. */
 export async function removeEmptyAside(context: BackupsContext): Promise<void> {
-  const { files, record } = context;
+  const { files, layout, record } = context;
   // Until a restore has taken effect, the record does not list the files that it will replace.
   if (record.commit !== undefined) return;
   for (const { id } of record.aside) {
+    // Another tab may have just saved what its app wrote during the restore.
+    for (const path of [asideMainOf(context, id), ...layout.asideFoldersFor(id)]) await files.refresh?.(path);
     const hasMoved =
       files.find(asideMainOf(context, id)) ||
       asideFoldersOf(context, id).some((folder) => hasFileBelow(files, folder)) ||

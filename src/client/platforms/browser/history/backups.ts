@@ -12,6 +12,7 @@ import { Database } from '../stores.ts';
 import { cacheOf } from './cache.ts';
 import { FilesWithDatabases } from './files-with-databases.ts';
 import type { BrowserDatabase, HostedDatabase } from './hosted-database.ts';
+import { forgetFolders } from './opfs.ts';
 
 /** Options of `openBackups` in a browser. */
 export interface BrowserBackupsOptions extends Omit<BackupsOptions, 'database' | 'followLinks'> {
@@ -57,6 +58,7 @@ function browserPlatform(files: FilesWithDatabases, folder: string): BackupsPlat
     },
     async withLock(work) {
       // The call holds a Web Lock already. Read what other tabs have done before, and leave nothing undone after.
+      forgetFolders();
       await files.measureSpace();
       for (const database of files.databases.values()) await database.refresh();
       return work().finally(() => files.syncFolder());

@@ -64,6 +64,8 @@ class HostedExport extends HostedDatabase {
   /** The size of the last export. Until there is one, the data counts as present, so that a restore asks first. */
   #bytes = 1;
   protected isConnected = false;
+  /** IndexedDB keeps the old data until the import has committed. */
+  protected readonly bytesFreedByOverwrite = 0;
 
   constructor(setup: HostSetup, options: ExportedDatabaseOptions) {
     super(setup);

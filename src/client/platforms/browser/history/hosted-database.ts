@@ -5,7 +5,7 @@
  * incoming file in a known place, where it stands for the database. It is copied in before the app next opens the
  * database, and again after an interruption.
  */
-import { utf8 } from '#protocol/base';
+import { fail, utf8 } from '#protocol/base';
 import type { DatabaseEnvironment, LocalDatabase } from '../../../backups/local/database.ts';
 import type { DatabaseFile } from '../../../backups/local/layout.ts';
 import { readAscii } from '../../../backups/local/text-files.ts';
@@ -19,6 +19,8 @@ import { inTurn } from '../../../vault/call-queue.ts';
 import type { OpfsFiles } from './file-system.ts';
 import { fileAt } from './opfs.ts';
 import { SharedUse } from './shared-use.ts';
+
+const OTHER_TABS_WAIT_MS = 20_000;
 
 export interface HostSetup {
   readonly files: OpfsFiles;
@@ -55,6 +57,7 @@ export abstract class HostedDatabase implements AppDatabase {
   readonly #use: SharedUse;
   #incomingStamp = '';
   #opening: Promise<void> | undefined;
+  #isReleased = false;
 
   constructor(setup: HostSetup) {
     this.#setup = setup;
@@ -71,6 +74,8 @@ export abstract class HostedDatabase implements AppDatabase {
   abstract localDatabase(file: DatabaseFile, environment: DatabaseEnvironment): LocalDatabase;
   abstract withConnection(use: (query: Query) => Promise<void>): Promise<void>;
   protected abstract get isConnected(): boolean;
+  /** The space of the old content that the new one can take. */
+  protected abstract get bytesFreedByOverwrite(): number;
   protected abstract connect(): Promise<void>;
   protected abstract disconnect(): void;
   /** @returns undefined if the database is empty */
@@ -125,7 +130,7 @@ export abstract class HostedDatabase implements AppDatabase {
 
   /** @throws `NoRoom` if the file could not be copied in */
   async replaceWith(path: string): Promise<void> {
-    const growth = this.files.stat(path).bytes - (this.describeContent()?.bytes ?? 0);
+    const growth = this.files.stat(path).bytes - this.bytesFreedByOverwrite;
     if (growth > 0) requireRoomForCopy(this.files, parentOf(path), growth);
     await this.#dropOutgoing();
     await this.files.rename(path, this.#incoming);
@@ -143,17 +148,22 @@ export abstract class HostedDatabase implements AppDatabase {
 
   async whileClosed(replace: () => Promise<void>): Promise<void> {
     await this.#opening?.catch(() => undefined);
+    // Without a connection, the SDK would take a failure to mean that there is nothing to close.
+    const waitMaxMs = this.isConnected ? OTHER_TABS_WAIT_MS : undefined;
     this.#close();
-    await this.#use.exclusively(replace);
+    const isReplaced = await this.#use.exclusively(replace, waitMaxMs);
     await this.open();
+    if (!isReplaced) fail('store-unavailable', `another tab does not close ${this.path}: close that tab`);
   }
 
   /** Stops answering other tabs. The connection stays open. */
   release(): void {
+    this.#isReleased = true;
     this.#use.end();
   }
 
   async #open(): Promise<void> {
+    this.#isReleased = false;
     await this.#use.begin();
     try {
       await inTurn(`overwrite ${this.path}`, () => this.#takeIncoming());
@@ -208,8 +218,13 @@ export abstract class HostedDatabase implements AppDatabase {
     await this.#setup.start().catch(() => undefined);
   }
 
+  /** @returns false if there is no database to open. A person who has signed out meanwhile needs none. */
   async #reopenIfPresent(): Promise<boolean> {
     await this.#use.begin();
+    if (this.#isReleased) {
+      this.#use.end();
+      return true;
+    }
     await this.refresh();
     if (this.describe() === undefined) return false;
     await this.open();

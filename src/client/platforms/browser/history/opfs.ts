@@ -59,6 +59,9 @@ function byName<T>(path: string, call: Promise<T>): Promise<T> {
  */
 const folders = new LruCache<string, FileSystemDirectoryHandle>(FOLDERS_MAX);
 
+/** A browser that has cleared the site's data need not honour earlier handles. */
+export const forgetFolders = (): void => folders.clear();
+
 /** Asks the browser for a folder, which must exist unless it may be created. */
 export async function folderAt(path: string, create = false): Promise<FileSystemDirectoryHandle> {
   const folder = await (path === ''
@@ -120,6 +123,10 @@ export function writeSync(handle: SyncHandle, path: string, bytes: Uint8Array, a
   }
 }
 
+/** Copies a view of a larger buffer, because WebKit's stream would write all of that buffer. */
+const withOwnBuffer = (bytes: Uint8Array): BufferSource =>
+  (bytes.length === bytes.buffer.byteLength ? bytes : bytes.slice()) as BufferSource;
+
 /** A worker writes in place, and syncs. A page writes to a hidden copy, which replaces the file when it is closed. */
 async function openWriter(path: string, offset: number): Promise<Writer> {
   const file = await handleAt(path, offset === 0);
@@ -127,7 +134,7 @@ async function openWriter(path: string, offset: number): Promise<Writer> {
   if (handle === undefined) {
     const stream = await file.createWritable({ keepExistingData: offset > 0 });
     return {
-      write: (bytes, position) => stream.write({ type: 'write', position, data: bytes as BufferSource }),
+      write: (bytes, position) => stream.write({ type: 'write', position, data: withOwnBuffer(bytes) }),
       // After a failed write, the stream is closed already.
       close: () =>
         stream.close().catch((error) => (error instanceof TypeError ? undefined : rethrow(error, path))),

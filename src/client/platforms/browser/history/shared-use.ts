@@ -28,7 +28,10 @@ export class SharedUse {
           };
           begun();
         });
-      navigator.locks.request(this.#name, { mode: 'shared' }, use).catch(failed);
+      navigator.locks.request(this.#name, { mode: 'shared' }, use).catch((error) => {
+        this.#begun = undefined;
+        failed(error);
+      });
     });
     return this.#begun;
   }
@@ -40,15 +43,24 @@ export class SharedUse {
     this.#begun = undefined;
   }
 
-  /** Runs the work once no tab uses the database. */
-  async exclusively(work: () => Promise<void>): Promise<void> {
+  /**
+   * Runs the work once no tab uses the database.
+   * @param waitMaxMs how long the other tabs may take to close it. A suspended tab never does.
+   * @returns false if that time has passed, and the work has not begun
+   */
+  async exclusively(work: () => Promise<void>, waitMaxMs: number | undefined): Promise<boolean> {
     const channel = new BroadcastChannel(this.#name);
     const asking = setInterval(() => channel.postMessage('close'), ASK_INTERVAL_MS);
+    const signal = waitMaxMs === undefined ? undefined : AbortSignal.timeout(waitMaxMs);
     try {
-      await navigator.locks.request(this.#name, () => {
+      await navigator.locks.request(this.#name, { ...(signal && { signal }) }, () => {
         clearInterval(asking);
         return work();
       });
+      return true;
+    } catch (error) {
+      if (signal?.aborted && error === signal.reason) return false;
+      throw error;
     } finally {
       clearInterval(asking);
       channel.close();

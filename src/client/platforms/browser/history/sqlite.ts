@@ -123,6 +123,10 @@ class HostedSqlite<Connection extends SqliteWasmConnection> extends HostedDataba
     return this.#current?.pointer !== undefined;
   }
 
+  protected get bytesFreedByOverwrite(): number {
+    return this.describeContent()?.bytes ?? 0;
+  }
+
   protected async connect(): Promise<void> {
     this.#current = this.#newConnection();
     this.#connectionId = newMark();
