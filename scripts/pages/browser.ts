@@ -26,20 +26,24 @@ export function launchBrowsers(): Promise<Browser> {
   return chromium.launch(optionsFor([]));
 }
 
+/** The same engine without the browser's own pages, which take more CPU time than ours. */
+export const CHROMIUM = '/usr/bin/chromium-headless-shell';
+
+export const chromiumArguments = (tlsCertificates: readonly string[]): string[] => [
+  '--no-sandbox',
+  '--disable-gpu',
+  '--disable-quic',
+  '--no-first-run',
+  '--disable-background-networking',
+  '--disable-component-update',
+  '--disable-sync',
+  `--ignore-certificate-errors-spki-list=${tlsCertificates.map(spki).join(',')}`,
+];
+
 const optionsFor = (tlsCertificates: readonly string[]) => ({
-  // The same engine without the browser's own pages, which take more CPU time than ours.
-  executablePath: '/usr/bin/chromium-headless-shell',
+  executablePath: CHROMIUM,
   headless: true,
-  args: [
-    '--no-sandbox',
-    '--disable-gpu',
-    '--disable-quic',
-    '--no-first-run',
-    '--disable-background-networking',
-    '--disable-component-update',
-    '--disable-sync',
-    `--ignore-certificate-errors-spki-list=${tlsCertificates.map(spki).join(',')}`,
-  ],
+  args: chromiumArguments(tlsCertificates),
 });
 
 function spki(file: string): string {

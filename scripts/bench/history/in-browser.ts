@@ -10,11 +10,12 @@ import {
   sqliteDatabase,
 } from '../../../src/client/platforms/node/history/index.ts';
 import { openBackupAccount } from '../../../src/client/platforms/node/main.ts';
-import { openTab, serverOf } from '../../../test/client/browser/server.ts';
+import { serverOf, startApp, urlOf } from '../../../test/client/browser/server.ts';
 import { storageAt } from '../../../test/client/browser/storage.ts';
-import { launchBrowser } from '../../pages/browser.ts';
+import { launchBareChromium } from '../../pages/devtools.ts';
 import { closing, temporaryFolder } from '../cleanup.ts';
 import { timed } from '../interfaces/job.ts';
+import { residentMiB } from '../proc.ts';
 import { report, round } from '../report.ts';
 import { generate } from './messenger-data.ts';
 
@@ -64,23 +65,53 @@ async function inNode(folder: string, origin: string): Promise<Times & { readonl
   return { key, first, day, restore: await timeOf(() => next.backups.restore()) };
 }
 
-/** Restores Node's backup, adds a day, and then backs all of it up into an emptied storage. */
-async function inChromium(folder: string, origin: string, key: string): Promise<Times> {
-  const profile = await launchBrowser(join(folder, 'profile'));
-  const close = closing(() => profile.close());
-  const tab = await openTab(await profile.newPage(), origin, { kind: 'opfs-sahpool' });
-  await tab.unlock(key);
-  const restore = await timeOf(() => tab.restore());
-  // The first backup after a restore reads all files again.
-  await tab.backUp();
-  await tab.sql(A_DAY);
-  const day = await timeOf(() => tab.backUp());
+async function emptyStorage(origin: string): Promise<void> {
   const storage = storageAt(origin);
   for (const prefix of ['snapshots/', 'manifests/', 'packs/'])
     for (const { name } of await storage.list(prefix, {})) await storage.delete(name, {});
-  const first = await timeOf(() => tab.backUp());
-  await close();
-  return { first, day, restore };
+}
+
+/** Restores Node's backup, adds a day, and then backs all of it up into an emptied storage. */
+async function inWorker(origin: string, key: string): Promise<Times & { readonly grownMiB: number }> {
+  await using browser = await launchBareChromium();
+  const design = { kind: 'opfs-sahpool' } as const;
+  const app = await startApp(await browser.open(urlOf(origin, design)), design);
+  await app.unlock(key);
+  const renderers = await browser.rendererIds();
+  const memoryMiB = (): number => renderers.reduce((sum, id) => sum + residentMiB(id), 0);
+  const samplesMiB = [memoryMiB()];
+  using _sampling = setInterval(() => samplesMiB.push(memoryMiB()), 100);
+
+  const restore = await timeOf(() => app.restore());
+  // The first backup after a restore reads all files again.
+  await app.backUp();
+  await app.sql(A_DAY);
+  const day = await timeOf(() => app.backUp());
+  await emptyStorage(origin);
+  const first = await timeOf(() => app.backUp());
+  return { first, day, restore, grownMiB: Math.max(...samplesMiB) - Number(samplesMiB[0]) };
+}
+
+const WATCH_PAUSES = `{
+  let lastMs = performance.now();
+  globalThis.pauseMs = 0;
+  setInterval(() => {
+    pauseMs = Math.max(pauseMs, performance.now() - lastMs);
+    lastMs = performance.now();
+  }, 5);
+}`;
+
+/** Restores and backs up the same data as plain files, without a worker. @returns the page's longest pause */
+async function pauseOfPageMs(origin: string, key: string): Promise<number> {
+  await using browser = await launchBareChromium();
+  const design = { kind: 'files' } as const;
+  const app = await startApp(await browser.open(urlOf(origin, design)), design);
+  await app.unlock(key);
+  await app.page.evaluate(WATCH_PAUSES);
+  await timeOf(() => app.restore());
+  await emptyStorage(origin);
+  await timeOf(() => app.backUp());
+  return Math.round(await app.page.evaluate<number>('pauseMs'));
 }
 
 export async function backupsInBrowser(quick: boolean): Promise<void> {
@@ -94,10 +125,11 @@ export async function backupsInBrowser(quick: boolean): Promise<void> {
     await once(server, 'listening');
     const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const { key, ...node } = await inNode(folder, origin);
-    const chromium = await inChromium(folder, origin, key);
+    const { grownMiB, ...chromium } = await inWorker(origin, key);
     const ofNode = (step: keyof Times): number => round(chromium[step] / node[step]);
     const ratios = { first: ofNode('first'), day: ofNode('day'), restore: ofNode('restore') };
-    report('backups-in-browser', { megabytes, node, chromium, ratios });
+    const pauseMs = await pauseOfPageMs(origin, key);
+    report('backups-in-browser', { megabytes, node, chromium, ratios, grownMiB, pauseMs });
     await close();
     await remove();
   }

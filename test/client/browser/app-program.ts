@@ -181,6 +181,6 @@ else
     try {
       port?.postMessage({ result: JSON.stringify(await run(data)) });
     } catch (error) {
-      port?.postMessage({ error: String((error as Error).stack ?? error) });
+      port?.postMessage({ error: `${error} ${(error as Error).stack}` });
     }
   };

@@ -12,14 +12,7 @@ const SQLITE = join(
   'dist',
 );
 
-const [program] = buildSync({
-  entryPoints: [join(import.meta.dirname, 'app-program.ts')],
-  bundle: true,
-  format: 'esm',
-  write: false,
-  logLevel: 'error',
-}).outputFiles;
-
+const PAGE = '<script type=module src=/app.js></script>';
 /** Passes each command to a worker. */
 const PAGE_WITH_WORKER = `<script type=module>
   const worker = new Worker('/app.js', { type: 'module' });
@@ -30,8 +23,22 @@ const PAGE_WITH_WORKER = `<script type=module>
   });
 </script>`;
 
-/** Makes an app that serves the storage below /bucket. */
-export function serverOf(storage: HistoryStorage, beforeRequest: () => unknown = () => undefined) {
+const needsWorker = ({ kind }: Design): boolean => kind.startsWith('opfs');
+
+export const pageOf = (design: Design): string => (needsWorker(design) ? PAGE_WITH_WORKER : PAGE);
+
+const bundles = new Map<string, string | undefined>();
+
+const bundleOf = (file: string) =>
+  bundles.getOrInsertComputed(
+    file,
+    () =>
+      buildSync({ entryPoints: [file], bundle: true, format: 'esm', write: false, logLevel: 'error' })
+        .outputFiles[0]?.text,
+  );
+
+/** Serves a program, which /page runs in the page, and /worker in a worker. */
+export function siteOf(program: string) {
   return express()
     .use((_, response, next) => {
       // SQLite's back end `opfs` needs these.
@@ -42,10 +49,17 @@ export function serverOf(storage: HistoryStorage, beforeRequest: () => unknown =
       next();
     })
     .use('/sqlite', express.static(SQLITE, { maxAge: '1h' }))
-    .get('/app.js', (_, response) => response.type('js').send(program?.text))
-    .get('/page', (_, response) => response.send('<script type=module src=/app.js></script>'))
-    .get('/worker', (_, response) => response.send(PAGE_WITH_WORKER))
-    .use('/bucket', express.raw({ type: () => true, limit: '8mb' }), async (request, response) => {
+    .get('/app.js', (_, response) => response.type('js').send(bundleOf(program)))
+    .get('/page', (_, response) => response.send(PAGE))
+    .get('/worker', (_, response) => response.send(PAGE_WITH_WORKER));
+}
+
+/** Serves the app of app-program.ts, and the storage below /bucket. */
+export function serverOf(storage: HistoryStorage, beforeRequest: () => unknown = () => undefined) {
+  return siteOf(join(import.meta.dirname, 'app-program.ts')).use(
+    '/bucket',
+    express.raw({ type: () => true, limit: '8mb' }),
+    async (request, response) => {
       await beforeRequest();
       const { method, query, body = new Uint8Array() } = request;
       const name = request.path.slice(1);
@@ -60,28 +74,41 @@ export function serverOf(storage: HistoryStorage, beforeRequest: () => unknown =
         {},
       );
       return bytes ? response.end(bytes) : response.sendStatus(404);
-    });
+    },
+  );
 }
 
-export type Tab = {
+/** The commands of an app that runs in a browser. */
+export type RemoteApp = {
   [Name in keyof Commands]: (
     ...given: Parameters<Commands[Name]>
   ) => Promise<Awaited<ReturnType<Commands[Name]>>>;
-} & {
-  readonly page: Page;
 };
 
-/** Loads the app, in a worker if it has SQLite, and starts it. */
-export async function openTab(page: Page, origin: string, design: Design): Promise<Tab> {
-  await page.goto(`${origin}/${design.kind.startsWith('opfs') ? 'worker' : 'page'}`, { timeout: 0 });
+export type Tab = RemoteApp & { readonly page: Page };
+
+export const urlOf = (origin: string, design: Design): string =>
+  `${origin}/${needsWorker(design) ? 'worker' : 'page'}`;
+
+/** Starts the app in a page that has loaded `urlOf`. */
+export async function startApp<T extends { evaluate(expression: string): Promise<unknown> }>(
+  page: T,
+  design: Design,
+): Promise<RemoteApp & { readonly page: T }> {
   const commandOf =
     (name: string) =>
     (...given: unknown[]) =>
       page.evaluate(`run(${JSON.stringify([name, given])})`);
-  // With a member `then`, the tab would count as a promise.
+  // With a member `then`, the app would count as a promise.
   const get = (own: object, name: string) =>
     ['page', 'then'].includes(name) ? Reflect.get(own, name) : commandOf(name);
-  const tab = new Proxy({ page }, { get }) as Tab;
-  await tab.start(design);
-  return tab;
+  const app = new Proxy({ page }, { get }) as RemoteApp & { page: T };
+  await app.start(design);
+  return app;
+}
+
+/** Loads the app, in a worker if it has SQLite, and starts it. */
+export async function openTab(page: Page, origin: string, design: Design): Promise<Tab> {
+  await page.goto(urlOf(origin, design), { timeout: 0 });
+  return startApp(page, design);
 }
