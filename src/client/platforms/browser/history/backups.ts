@@ -5,7 +5,7 @@ import type { BackupsPlatform, OtherTabs } from '../../../backups/context.ts';
 import { OWN_FOLDER } from '../../../backups/local/layout.ts';
 import { withoutDots } from '../../../backups/local/listed-databases.ts';
 import type { AppDatabases, BackupsOptions } from '../../../backups/options.ts';
-import { deflate, inflate } from '../../../history/deflate.ts';
+import { deflate, inflate } from '../../../history/deflate/fflate.ts';
 import { digestOfIds } from '../../../history/format/epoch.ts';
 import { webPrimitives } from '../../../history/primitives.ts';
 import { Database } from '../stores.ts';
