@@ -33,6 +33,7 @@ test("a certificate renewal request must have the node's key and host names, and
       entry: { fleets: [{ nodes: [{ ...site, url: 'https://old.example' }] }] },
       tokensOf: () => ({ active: site.name }),
       files: () => [first],
+      all: [],
     },
   } as unknown as Folder;
   const renew = (seed: number, host: string) => {

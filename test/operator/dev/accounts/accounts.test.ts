@@ -77,7 +77,9 @@ describe('the development account service', () => {
       fetch(`${url}/login`, { method: 'OPTIONS', headers: { origin, ...asked } });
     const allowed = await preflight(PAGE);
     expect([allowed.status, allowed.headers.get('access-control-allow-origin')]).toEqual([204, PAGE]);
-    expect(allowed.headers.get('access-control-allow-headers')).toBe('content-type, dpop');
+    expect(allowed.headers.get('access-control-allow-headers')).toBe(
+      'authorization, content-type, dpop, range, x-amz-checksum-sha256',
+    );
     for (const origin of ['https://elsewhere.example.org', `${PAGE}.evil.example`, 'null']) {
       expect((await preflight(origin)).headers.get('access-control-allow-origin')).toBeNull();
     }
