@@ -138,13 +138,13 @@ describe('installed from a git URL', () => {
       writeFileSync(
         join(project, 'app.ts'),
         `import { openBackupAccount } from 'holdfast/client';
-       import { filePendingStore } from 'holdfast/client/node';
+       import { fileStorage } from 'holdfast/client/node';
        // @ts-expect-error A client needs options.
        export const wrong = () => new openBackupAccount();
-       console.log(openBackupAccount.name, filePendingStore.name);`,
+       console.log(openBackupAccount.name, fileStorage.name);`,
       );
       run(project, join(BIN, 'tsc'), '--strict', '--module', 'nodenext', '--target', 'es2022', 'app.ts');
-      expect(run(project, 'node', 'app.js')).toBe('openBackupAccount filePendingStore\n');
+      expect(run(project, 'node', 'app.js')).toBe('openBackupAccount fileStorage\n');
       const unpacked = mkdtempSync(join(folder, 'unpacked-'));
       run(unpacked, 'tar', '-xzf', tarball('holdfast'));
       expect(
