@@ -6,11 +6,11 @@
 <author><name>example.org/vault</name></author>
 <link rel="alternate" type="text/html" href="index.html"/>
 <entry>
-<id>urn:uuid:387e55f4-634a-8b9f-8c50-3a4cccc21539</id>
+<id>urn:uuid:93d3f2b1-ce1d-80a5-88a1-c106cd6b3a93</id>
 <title>Entry 1 of example.org/vault</title>
 <updated>2026-06-15T12:00:00Z</updated>
 <link rel="alternate" type="text/html" href="2026-06-15-entry-1/index.html"/>
-<content type="text">SHA-256 of the list of files: 387e55f4634a9b9f4c503a4cccc215393b098e392e8c91dc502cae6d0164fd7c
+<content type="text">SHA-256 of the list of files: 93d3f2b1ce1d60a588a1c106cd6b3a934a0045eea8a86f7e81bfdd0a2a326891
 Digest of the entry: 57451a782ab8f86fe54395c8a5b39e4cbe8c4d5cd09a29e866e05b6773c7e828
 + fleet</content>
 </entry>
