@@ -5,14 +5,13 @@ import type { BackupsPlatform, OtherTabs } from '../../../backups/context.ts';
 import { OWN_FOLDER } from '../../../backups/local/layout.ts';
 import { withoutDots } from '../../../backups/local/listed-databases.ts';
 import type { AppDatabases, BackupsOptions } from '../../../backups/options.ts';
-import { deflate, inflate } from '../../../history/deflate/fflate.ts';
 import { digestOfIds } from '../../../history/format/epoch.ts';
-import { webPrimitives } from '../../../history/primitives.ts';
 import { Database } from '../stores.ts';
 import { cacheOf } from './cache.ts';
 import { FilesWithDatabases } from './files-with-databases.ts';
 import type { BrowserDatabase, HostedDatabase } from './hosted-database.ts';
 import { forgetFolders } from './opfs.ts';
+import { browserPrimitives } from './primitives.ts';
 
 /** Options of `openBackups` in a browser. */
 export interface BrowserBackupsOptions extends Omit<BackupsOptions, 'database' | 'followLinks'> {
@@ -45,7 +44,7 @@ function browserPlatform(files: FilesWithDatabases, folder: string): BackupsPlat
   return {
     locate,
     files: () => files,
-    primitives: { ...webPrimitives(), deflate, inflate },
+    primitives: browserPrimitives(files.yieldToEventLoop),
     otherTabs: otherTabsOf(folder),
     keepsDatabasesApart: true,
     localDatabase: (file, environment) => files.databases.get(file.path)?.localDatabase(file, environment),
