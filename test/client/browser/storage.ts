@@ -2,6 +2,7 @@
 import type { HistoryStorage } from '../../../src/client/history.ts';
 
 export const storageAt = (origin: string): HistoryStorage => ({
+  copies: true,
   put: async (name, bytes) =>
     void (await fetch(`${origin}/bucket/${name}`, { method: 'PUT', body: bytes as BufferSource })),
   async get(name, { offset, length }) {
