@@ -306,8 +306,9 @@ describe('a restore on a phone that has data', () => {
     phone.write(last, 'before');
     let isWritten = false;
     world.bucket.hook = () => {
-      if (!isWritten && phone.photos.length > 1) phone.write(last, 'after the restore began');
-      isWritten = phone.photos.length > 1;
+      if (isWritten || phone.photos.length < 2) return;
+      phone.write(last, 'after the restore began');
+      isWritten = true;
     };
     await phone.restore();
     expect(String(phone.read(last))).toBe('after the restore began');
