@@ -48,7 +48,7 @@ export abstract class Messenger {
   }
 
   abstract get database(): DatabaseSync;
-  abstract get photos(): string[];
+  abstract namesIn(folder: string): string[];
   abstract write(name: string, content: Uint8Array | string): void;
   abstract read(name: string): Buffer;
 
@@ -66,6 +66,10 @@ export abstract class Messenger {
     const names = Array.from({ length: count }, (_, at) => `media/${tag}-${1000 + at}.jpg`);
     for (const name of names) this.write(name, noise(name, bytes));
     return names;
+  }
+
+  get photos(): string[] {
+    return this.namesIn('media').map((name) => `media/${name}`);
   }
 
   get digests(): Record<string, string> {

@@ -244,9 +244,8 @@ export class Phone extends Messenger {
     for (const name of names) rmSync(join(this.folder, name), { recursive: true, force: true });
   }
 
-  get photos(): string[] {
-    const media = join(this.folder, 'media');
-    return existsSync(media) ? readdirSync(media).map((name) => `media/${name}`) : [];
+  namesIn(folder: string): string[] {
+    return this.has(folder) ? readdirSync(join(this.folder, folder)) : [];
   }
 
   /** Makes a phone with a copy of this one's data and state, as a transfer by the system does. */

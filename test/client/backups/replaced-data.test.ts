@@ -1,6 +1,6 @@
 /** Tests what becomes of the data that a restore replaces, of a cancelled restore, and of the data at logout. */
 import '../fast-crypto.ts';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { HoldfastError } from '../../../src/client/index.ts';
@@ -11,7 +11,7 @@ import { DAY_MS, HOUR_MS, World } from './world.ts';
 const namesIn = async (world: World) => (await world.devices()).map(({ device }) => device);
 const textOf = (phone: Phone, name: string): string => String(phone.read(name));
 const asideOn = (phone: Phone): string[] =>
-  readdirSync(join(phone.folder, '.holdfast-backups')).filter((name) => name.startsWith('replaced'));
+  phone.namesIn('.holdfast-backups').filter((name) => name.startsWith('replaced'));
 
 function makeReadOnly({ bucket }: World): void {
   bucket.hook = (verb) => {

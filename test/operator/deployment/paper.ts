@@ -56,6 +56,9 @@ export class PaperDeployment {
     }
     const release = layOut(made.root);
     if (runtime !== undefined) writeFileSync(join(release, FACTS.runtime.file), runtime);
+    // The installers link the command, and check that link.
+    mkdirSync(join(release, 'bin'));
+    writeFileSync(join(release, 'bin/holdfast'), '#!/bin/sh\n', { mode: 0o755 });
     await pipeline(
       packRelease(release, collect(release, { ...FACTS, version: '1.0.0' })),
       createWriteStream(made.at('release.tar')),

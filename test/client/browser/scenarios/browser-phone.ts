@@ -111,8 +111,8 @@ export class BrowserPhone extends Messenger {
     for (const name of names) this.#runSync('remove', name);
   }
 
-  get photos(): string[] {
-    return this.#runSync('namesIn', 'media').map((name) => `media/${name}`);
+  namesIn(folder: string): string[] {
+    return this.#runSync('namesIn', folder);
   }
 
   /** Makes a phone with a copy of this one's folder and database. */

@@ -12,7 +12,7 @@ vi.mock('vitest', async (original) => {
 
 afterAll(quit);
 
-const FILES = ['restore', 'replaced-data', 'vanished'];
+const FILES = ['restore', 'replaced-data', 'vanished', 'year'];
 
 describe.each(FILES)('%s', async (name) => {
   await import(`../../backups/${name}.test.ts`);
