@@ -149,7 +149,6 @@ if [ -d softhsm ]; then
     [ -e "$state/tokens/${token##*/}" ] || { rm -rf $state/token.new; cp -r "$token" $state/token.new; mv $state/token.new "$state/tokens/${token##*/}"; }
   done
   echo "directories.tokendir = $state/tokens" >$state/softhsm2.conf
-  chown -R holdfast: $state/tokens
 fi
 for token in new-token/*; do
   [ -d "$token" ] || continue
@@ -157,7 +156,9 @@ for token in new-token/*; do
   [ -e "$state/token-files/${token##*/}" ] || { rm -rf $state/token.new; cp -r "$token" $state/token.new; sync -f $state; mv $state/token.new "$state/token-files/${token##*/}"; }
 done
 # Also after a ceremony has written there as another user.
-[ ! -d $state/token-files ] || find $state/token-files -ignore_readdir_race ! -user holdfast -exec chown -h holdfast: {} +
+for tokens in $state/tokens $state/token-files; do
+  [ ! -d $tokens ] || find $tokens -ignore_readdir_race ! -user holdfast -exec chown -h holdfast: {} +
+done
 sync -f $state
 echo "$token_name" | write_record token
 

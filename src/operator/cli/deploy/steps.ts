@@ -22,6 +22,7 @@ import { firstParameters } from '../../deployment/ceremonies/first-ceremony.ts';
 import { CeremonyHistory } from '../../deployment/ceremonies/history.ts';
 import { requireInputs } from '../../deployment/ceremonies/inputs.ts';
 import type { Context } from '../../deployment/ceremonies/later-ceremonies.ts';
+import { restoreTokenOwner } from '../../deployment/ceremonies/token-owner.ts';
 import { certifyHosts } from '../../deployment/certificates/certificates.ts';
 import { readDeployment } from '../../deployment/file/read.ts';
 import { readFleetLineage } from '../../deployment/fleet-lineage/lineage.ts';
@@ -129,7 +130,11 @@ export async function hold(
       renderHtml(buildScript(kindOf(kind).plan(wanted), warningsOf(kindOf(kind), wanted))).trimEnd(),
     );
   if (options.check) return showChecked(await requireReady(loaded, kind, wanted, options), options);
-  await perform(loaded, kind, wanted, options);
+  try {
+    await perform(loaded, kind, wanted, options);
+  } finally {
+    for (const folder of loaded.softHsms.values()) restoreTokenOwner(folder);
+  }
   // Advise `deploy generate` in case of a failure, because repeating this command would begin another
   // ceremony.
   say('\nIf the files cannot be written now, mend the cause and run "holdfast deploy generate".');

@@ -1,6 +1,6 @@
 /** `holdfast deploy tls-key`: a real ceremony replaces a node's TLS key, and the host's folder follows. */
 import { X509Certificate } from 'node:crypto';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { chownSync, globSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { keyOfRequest } from '../../../../src/operator/authority.ts';
 import { TAKE_OVER } from '../../../../src/operator/ceremony/plans/take-over.ts';
@@ -21,6 +21,10 @@ async function expectNewKey(node: string): Promise<void> {
   const [oldRequest, oldKey] = [request(node), certifiedKey(node)];
   const { ceremonies } = await load({ file: paper.file });
   const { softhsm } = ceremonies.locationOf(ceremonies.tokensOf(node).active) as { softhsm: string };
+  const tokenFiles = () => globSync(`${softhsm}/tokens{,/**}`);
+  // On a host, the token belongs to the node's user, and root holds the ceremony.
+  const owner = process.getuid?.() || 995;
+  for (const file of tokenFiles()) chownSync(file, owner, -1);
   const context = await load({ file: paper.file, softhsm: new Map([[node, softhsm]]) });
   const screen = await printedBy(() =>
     hold(context, TLS_RENEWAL, tlsKeyParameters(context, node), { prompter: paper.prompter }),
@@ -28,6 +32,7 @@ async function expectNewKey(node: string): Promise<void> {
   expect(screen).toMatch(new RegExp(`holdfast deploy apply\\n +${node}`));
   expect(requestedKey(request(node))).not.toBe(requestedKey(oldRequest));
   expect(certifiedKey(node)).not.toEqual(oldKey);
+  expect(new Set(tokenFiles().map((file) => statSync(file).uid))).toEqual(new Set([owner]));
 }
 
 beforeAll(async () => {
