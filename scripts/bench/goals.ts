@@ -160,6 +160,12 @@ const GOALS: readonly Goal[] = [
     goal: '<= 10',
   },
   { measure: 'history: MiB above the idle process', bench: 'history', figure: 'memoryMiB', goal: '<= 100' },
+  ...['first', 'day', 'restore'].map((step) => ({
+    measure: `Backups in Chromium, ${step}: time / Node`,
+    bench: 'backups-in-browser',
+    figure: `${step}OfNode`,
+    goal: '<= 2',
+  })),
   ...['kotlin', 'swift'].flatMap((language) =>
     NATIVE.map(([measure, part, figure, most]) => ({
       measure: `${language}, ${measure}`,

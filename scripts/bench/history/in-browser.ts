@@ -127,9 +127,13 @@ export async function backupsInBrowser(quick: boolean): Promise<void> {
     const { key, ...node } = await inNode(folder, origin);
     const { grownMiB, ...chromium } = await inWorker(origin, key);
     const ofNode = (step: keyof Times): number => round(chromium[step] / node[step]);
-    const ratios = { first: ofNode('first'), day: ofNode('day'), restore: ofNode('restore') };
+    const ratios = {
+      firstOfNode: ofNode('first'),
+      dayOfNode: ofNode('day'),
+      restoreOfNode: ofNode('restore'),
+    };
     const pauseMs = await pauseOfPageMs(origin, key);
-    report('backups-in-browser', { megabytes, node, chromium, ratios, grownMiB, pauseMs });
+    report('backups-in-browser', { megabytes, node, chromium, ...ratios, grownMiB, pauseMs });
     await close();
     await remove();
   }

@@ -83,6 +83,15 @@ export class BrowserPhone extends Messenger {
     return isKilled;
   }
 
+  /** This app attaches no second database, whatever a scenario sets. */
+  get hasArchive(): boolean {
+    return false;
+  }
+
+  set hasArchive(_: boolean) {
+    // See the getter.
+  }
+
   get database(): DatabaseSync {
     const prepare = (sql: string) => ({
       all: (...values: unknown[]) => this.#runSync('select', sql, values),
