@@ -43,7 +43,7 @@ const NIGHTLY = [
   'cli/completion',
   'client/{argon2id,authority,browser-faults,key-forms,missing-globals,vault-faults}',
   'client/backup-account/{interrupted,restored}',
-  'client/browser/{closed-tab,other-browsers,races,scenarios/scenarios}',
+  'client/browser/{closed-tab,memory,other-browsers,races,scenarios/scenarios}',
   'client/backups/{alerts,desktop,erase,losses,quota,windows}',
   'client/{embedded/backup-account,history/outages,notices/trial}',
   'client/rotation/{full-tokens,move,races,retiring-fleets,rotate}',

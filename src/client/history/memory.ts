@@ -4,11 +4,17 @@
 const WORTH_FREEING_BYTES = 2048;
 
 /**
+ * Chromium keeps the memory of a buffer from `fetch`, a file or WebCrypto until it collects garbage. After a transfer it no
+ * longer counts that memory, and so collects too late: a backup of 600 MB took 1.5 GB.
+ */
+const IS_BROWSER = 'isSecureContext' in globalThis;
+
+/**
  * Frees a buffer at once. The caller must hold the only reference to it. Waiting for the garbage collector would
  * let a hundred megabytes accumulate.
  */
 export function free(bytes: Uint8Array): void {
-  if (bytes.length < WORTH_FREEING_BYTES || bytes.length !== bytes.buffer.byteLength) return;
+  if (IS_BROWSER || bytes.length < WORTH_FREEING_BYTES || bytes.length !== bytes.buffer.byteLength) return;
   try {
     (bytes.buffer as ArrayBuffer).transfer(0);
   } catch {

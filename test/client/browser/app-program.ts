@@ -82,6 +82,13 @@ async function mediaFolder(): Promise<FileSystemDirectoryHandle> {
   return folder.getDirectoryHandle('media', { create: true });
 }
 
+async function writeMedia(name: string, content: string | Blob): Promise<void> {
+  const file = await (await mediaFolder()).getFileHandle(name, { create: true });
+  const stream = await file.createWritable();
+  await stream.write(content);
+  await stream.close();
+}
+
 async function agreeing(action: (options: object) => Promise<ActionResult>): Promise<ActionResult> {
   let result = await action({});
   while (result.kind === 'confirm') result = await action({ accept: result.losses });
@@ -152,11 +159,13 @@ const commands = {
   sql: (sql: string) => void db.exec(sql),
 
   /** Writes a photo that repeats this text. */
-  async shoot(name: string, text: string, count = 1) {
-    const file = await (await mediaFolder()).getFileHandle(name, { create: true });
-    const stream = await file.createWritable();
-    await stream.write(text.repeat(count));
-    await stream.close();
+  shoot: (name: string, text: string, count = 1) => writeMedia(name, text.repeat(count)),
+  /** Writes a video that cannot be compressed. */
+  film(name: string, mebibytes: number) {
+    const pieces = Array.from({ length: 16 * mebibytes }, () =>
+      crypto.getRandomValues(new Uint8Array(1 << 16)),
+    );
+    return writeMedia(name, new Blob(pieces));
   },
   async remove(name: string, isNoted: boolean) {
     if (isNoted) await backups.noteDeleted([`media/${name}`]);

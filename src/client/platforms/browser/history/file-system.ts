@@ -94,7 +94,7 @@ export class OpfsFiles implements FileSystem {
   }
 
   copy(from: string, to: string): void | Promise<void> {
-    return this.write(to, 0, copiesOf(this.read(from)));
+    return this.write(to, 0, this.read(from));
   }
 
   async rename(from: string, to: string): Promise<void> {
@@ -146,9 +146,4 @@ export class OpfsFiles implements FileSystem {
   #defer(change: () => Promise<unknown>): void {
     this.#deferred = this.#deferred.then(change).catch(() => undefined);
   }
-}
-
-/** A piece that was read is valid only until the next one is requested. */
-async function* copiesOf(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  for await (const piece of pieces) yield piece.slice();
 }

@@ -4,7 +4,6 @@ import { codeOf } from '../../../history/files/file-system.ts';
 import { parentOf } from '../../../history/files/restore-files.ts';
 import { NoRoom } from '../../../history/files/room.ts';
 import { baseNameOf } from '../../../history/format/manifest.ts';
-import { free } from '../../../history/memory.ts';
 
 /** Only a dedicated worker has this handle. */
 export interface SyncHandle {
@@ -99,10 +98,7 @@ export async function* piecesOf(blob: Blob): AsyncGenerator<Uint8Array> {
 
 export async function* readFile(path: string): AsyncGenerator<Uint8Array> {
   try {
-    for await (const piece of piecesOf(await fileAt(path))) {
-      yield piece;
-      free(piece);
-    }
+    yield* piecesOf(await fileAt(path));
   } catch (error) {
     rethrow(error, path);
   }
@@ -168,7 +164,7 @@ async function* gathered(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
   if (bytes > 0) yield take();
 }
 
-/** Writes from an offset on, and frees the pieces. What it has written before an error stays. */
+/** Writes from an offset on. What it has written before an error stays. */
 export async function writeFile(
   path: string,
   offset: number,
@@ -181,7 +177,6 @@ export async function writeFile(
       for await (const piece of gathered(pieces)) {
         await writer.write(piece, at);
         at += piece.length;
-        free(piece);
       }
     } finally {
       await writer.close();

@@ -6,7 +6,6 @@ import type { DatabaseFile } from '../../../backups/local/layout.ts';
 import { type Query, SECURE_DELETE } from '../../../backups/options.ts';
 import type { FileInfo } from '../../../history/files/file-system.ts';
 import { requireRoomForCopy } from '../../../history/files/room.ts';
-import { free } from '../../../history/memory.ts';
 import { type BrowserDatabase, HostedDatabase, type HostSetup } from './hosted-database.ts';
 import { createSync, errorOf, piecesOf, type SyncHandle, writeSync } from './opfs.ts';
 import { type LowLevel, SqliteFile } from './sqlite-file.ts';
@@ -115,7 +114,6 @@ class HostedSqlite<Connection extends SqliteWasmConnection> extends HostedDataba
     for (const piece of piecesIn(this.#fileOf(this.#current as Connection))) {
       writeSync(handle, path, piece, at);
       at += piece.length;
-      free(piece);
     }
   }
 
@@ -182,7 +180,6 @@ class HostedSqlite<Connection extends SqliteWasmConnection> extends HostedDataba
         if (at === 0 && piece.length > HEADER.countersEnd) piece.set(ROLLBACK_JOURNAL, HEADER.journalModeAt);
         file.write(at, piece);
         at += piece.length;
-        free(piece);
       }
       file.sync();
     } finally {
