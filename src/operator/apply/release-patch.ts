@@ -1,5 +1,5 @@
 /** Packs the files of a release that a machine lacks. deploy/install-release.sh assembles the release from them. */
-import { createReadStream, createWriteStream, mkdtempDisposableSync } from 'node:fs';
+import { createReadStream, createWriteStream, type DisposableTempDir, mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -22,7 +22,8 @@ export class ReleaseArchive {
   readonly #manifest: Manifest;
   /** The files of patches, by the checksum of their lists of paths. Most machines need the same patch. */
   readonly #patches = new Map<string, string>();
-  readonly #temporary = mkdtempDisposableSync(join(tmpdir(), 'holdfast-patch-'));
+  /** Made for the first patch, because most runs need none, and a killed run leaves it behind. */
+  #temporary: DisposableTempDir | undefined;
 
   private constructor(file: string, manifest: Uint8Array) {
     this.#file = file;
@@ -46,6 +47,7 @@ export class ReleaseArchive {
     const key = checksumOf(paths.join('\n'));
     const known = this.#patches.get(key);
     if (known !== undefined) return known;
+    this.#temporary ??= mkdtempDisposableSync(join(tmpdir(), 'holdfast-patch-'));
     const file = join(this.#temporary.path, key);
     const archive = filterArchive(createReadStream(this.#file), new Set(paths));
     await pipeline(archive, createGzip(), createWriteStream(file));
@@ -54,6 +56,6 @@ export class ReleaseArchive {
   }
 
   [Symbol.dispose](): void {
-    this.#temporary.remove();
+    this.#temporary?.remove();
   }
 }

@@ -86,7 +86,8 @@ describe('cards and drills', { timeout: 300_000 }, () => {
     await fleet.type('holdfast backup letters --to backups', user());
     await expect.poll(() => fleet.try(DRILL, custodians()), PATIENT).toMatchObject({ code: 0 });
     expect(fleet.screen.match(/The next custodian/g)).toHaveLength(2);
-    expect(fleet.screen.match(/opens 1 of 1 shares.*?The drill is recorded/gs)).toHaveLength(3);
+    // The first backup at a terminal has made a recovery code beside the passcode.
+    expect(fleet.screen.match(/opens 2 of 2 shares.*?The drill is recorded/gs)).toHaveLength(3);
     expect(leftovers()).toEqual([]);
     const { screen } = await fleet.try('holdfast doctor');
     expect(screen).toMatch(/last snapshot for all spares: none.*last drill of node-3: 20/s);
