@@ -213,17 +213,6 @@ describe('three admins with one host each', { timeout: 1_500_000 }, () => {
     await fleet.host(0).type('systemctl start ssh');
   });
 
-  test('a node serves with a new TLS key after a ceremony and apply', async () => {
-    const served = () => readFileSync(join(fleet.host(0).root, 'etc/holdfast/tls.pem'), 'utf8');
-    const before = new X509Certificate(served()).publicKey;
-    const [stop = '', ceremony] = commandsUnder('docs/operate/certificates.md', 'Replace a TLS key');
-    await fleet.host(0).type(stop);
-    await handOut(`${ceremony} ${fleet.softHsmOption(0)} --export /media/stick`);
-    await apply(0);
-    expect(new X509Certificate(served()).publicKey.equals(before)).toBe(false);
-    await fleet.without(1, () => fleet.useNewDevice().then(() => fleet.expectBackupOpens()));
-  });
-
   test('an edit on a host is an error for doctor, and is erased only with a flag', async () => {
     const file = join(fleet.host(1).root, 'etc/holdfast/node.json');
     const config = JSON.parse(readFileSync(file, 'utf8'));
@@ -341,5 +330,17 @@ describe('three admins with one host each', { timeout: 1_500_000 }, () => {
     await fleet.useNewDevice();
     await fleet.without(1, () => fleet.expectBackupOpens());
     expect(await doctor()).not.toMatch(/error +files of|last snapshot for all spares: none/);
+  });
+
+  // This comes last, because a node then refuses to start on the ceremony's copy of its token, which has the old key.
+  test('a node serves with a new TLS key after a ceremony and apply', async () => {
+    const served = () => readFileSync(join(fleet.host(0).root, 'etc/holdfast/tls.pem'), 'utf8');
+    const before = new X509Certificate(served()).publicKey;
+    const [stop = '', ceremony] = commandsUnder('docs/operate/certificates.md', 'Replace a TLS key');
+    await fleet.host(0).type(stop);
+    await handOut(`${ceremony} ${fleet.softHsmOption(0)} --export /media/stick`);
+    await apply(0);
+    expect(new X509Certificate(served()).publicKey.equals(before)).toBe(false);
+    await fleet.without(1, () => fleet.useNewDevice().then(() => fleet.expectBackupOpens()));
   });
 });
