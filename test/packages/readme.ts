@@ -98,7 +98,7 @@ ${codeBlocks('docs/reference/sdk.md', 'ts').join('\n')}
 import { MemoryFleet } from '@holdfast/client/testing';
 
 const inPackage = (file: string) => import(\`\${process.cwd()}/node_modules/@holdfast/client/src/\${file}.js\`);
-const { clientOf } = await inPackage('client/vault/vault');
+const { clientOf } = await inPackage('client/vault/internals');
 const { normalisePasscode } = await inPackage('client/vault/passcode/passcode');
 const { PASSCODE } = await inPackage('protocol/registration/slot');
 
