@@ -21,8 +21,8 @@ async function expectNewKey(node: string): Promise<void> {
   const [oldRequest, oldKey] = [request(node), certifiedKey(node)];
   const { ceremonies } = await load({ file: paper.file });
   const { softhsm } = ceremonies.locationOf(ceremonies.tokensOf(node).active) as { softhsm: string };
-  const tokenFiles = () => globSync(`${softhsm}/tokens{,/**}`);
-  // On a host, the token belongs to the node's user, and root holds the ceremony.
+  const tokenFiles = () => globSync(`${softhsm}/tokens/{*,*/*}`);
+  // On a host, the token belongs to the node's user. Root holds the ceremony, and may own the folder of all tokens.
   const owner = process.getuid?.() || 995;
   for (const file of tokenFiles()) chownSync(file, owner, -1);
   const context = await load({ file: paper.file, softhsm: new Map([[node, softhsm]]) });
