@@ -5,7 +5,7 @@ const WORTH_FREEING_BYTES = 2048;
 
 /**
  * Chromium keeps the memory of a buffer from `fetch`, a file or WebCrypto until it collects garbage. After a transfer it no
- * longer counts that memory, and so collects too late: a backup of 600 MB took 1.5 GB.
+ * longer counts that memory, and so collects too late.
  */
 const IS_BROWSER = 'isSecureContext' in globalThis;
 
