@@ -4,7 +4,7 @@
 #
 #   docker build -t holdfast .        a trial image, built from these sources and signed by a key that nobody keeps
 #   docker build --build-arg RELEASE=dist/NAME.tar --build-arg KEYS=dist/release-keys -t holdfast .
-#                                     an image of your signed release (docs/operate/releases.md)
+#                                     an image of your signed release (docs/operate/upgrade.md)
 #
 # If your network has a private certificate authority, save its certificate beside this file as extra-ca.pem.
 #

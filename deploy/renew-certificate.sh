@@ -1,5 +1,5 @@
 #!/bin/sh
-# Has an ACME authority sign the node's request, in the Compose service "certificate" (docs/operate/certificates.md).
+# Has an ACME authority sign the node's request, in the Compose service "certificate" (docs/operate/nodes.md).
 #
 #   renew-certificate.sh            renews if that is due
 #   renew-certificate.sh --force    renews now

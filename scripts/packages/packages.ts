@@ -169,7 +169,7 @@ does \`scripts/build-provider\` in the folder of this package.
 
 \`holdfast/client\`, \`holdfast/client/node\` and \`holdfast/client/browser\` are the client SDK, as in \`@holdfast/client\`.
 
-A node in production runs a signed release by its launcher instead (docs/operate/releases.md): npm signs nothing of ours.`,
+A node in production runs a signed release by its launcher instead (docs/operate/upgrade.md): npm signs nothing of ours.`,
   },
 ];
 

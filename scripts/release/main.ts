@@ -3,7 +3,7 @@
  *
  * Builds the release of a commit: DIR/holdfast-VERSION-PLATFORM.tar. The same lock file, runtime and compiler
  * (named in its manifest) give the same bytes on every machine. Prints its measurements. `holdfast release
- * sign` signs it, on another machine (docs/operate/releases.md). If DIR has another release under that name, the new
+ * sign` signs it, on another machine (docs/operate/upgrade.md). If DIR has another release under that name, the new
  * one gets a longer name, because a fleet may still run the other.
  */
 import { mkdtempDisposableSync, readFileSync } from 'node:fs';

@@ -336,7 +336,7 @@ describe('three admins with one host each', { timeout: 1_500_000 }, () => {
   test('a node serves with a new TLS key after a ceremony and apply', async () => {
     const served = () => readFileSync(join(fleet.host(0).root, 'etc/holdfast/tls.pem'), 'utf8');
     const before = new X509Certificate(served()).publicKey;
-    const [stop = '', ceremony] = commandsUnder('docs/operate/certificates.md', 'Replace a TLS key');
+    const [stop = '', ceremony] = commandsUnder('docs/operate/nodes.md', 'Replace a TLS key');
     await fleet.host(0).type(stop);
     await handOut(`${ceremony} ${fleet.softHsmOption(0)} --export /media/stick`);
     await apply(0);

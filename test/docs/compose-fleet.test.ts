@@ -235,7 +235,7 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
 
     const aWeekLater =
       "docker compose exec certificate touch -d '8 days ago' /var/lib/holdfast-tls/tls.pem && docker compose restart certificate";
-    for (const line of [aWeekLater, indentedCommand('docs/operate/certificates.md', 'docker compose exec')]) {
+    for (const line of [aWeekLater, indentedCommand('docs/operate/nodes.md', 'docker compose exec')]) {
       const before = await served();
       await fleet.type(at('node-1', line));
       await expect.poll(served, SLOWLY).not.toBe(before);

@@ -1,5 +1,5 @@
 /**
- * Runs the commands of "Replace a spare" of docs/operate/replace.md for a pinned fleet with custodians. Its nodes
+ * Runs the commands of "Replace a spare" of docs/operate/restore.md for a pinned fleet with custodians. Its nodes
  * are processes that run from the generated folders.
  */
 import { type ChildProcess, spawn } from 'node:child_process';

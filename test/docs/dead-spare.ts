@@ -4,11 +4,9 @@ import { type Machine, user } from './machines.ts';
 import { readPage } from './pages.ts';
 import { onLastRelease } from './released-device.ts';
 
-const lines = ['replace', 'restore'].flatMap((page) =>
-  readPage(`docs/operate/${page}.md`)
-    .split('\n')
-    .map((line) => line.trim()),
-);
+const lines = readPage('docs/operate/restore.md')
+  .split('\n')
+  .map((line) => line.trim());
 
 export function deadSpareSteps(operator: Machine) {
   /** The manual's command that begins so. */

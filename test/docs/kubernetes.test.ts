@@ -1,5 +1,5 @@
 /**
- * Runs the commands of docs/operate/kubernetes.md. The fleet begins with the CLI, manifests and image of the last
+ * Runs the Kubernetes commands of docs/operate/apply.md. The fleet begins with the CLI, manifests and image of the last
  * release. Its three nodes share one cluster, each in the namespace of its name, and reach each other through their
  * services.
  */
@@ -17,7 +17,7 @@ import { NODES, runInOrder } from './production-fleet.ts';
 
 /** The page shows its commands for node-1, in the default namespace. */
 const command = (start: string, node = ''): string =>
-  indentedCommand('docs/operate/kubernetes.md', start)
+  indentedCommand('docs/operate/apply.md', start)
     .replace('node-1', node)
     .replace('-n holdfast ', `-n ${node} `);
 const addressOf = (node: string): string => `10.201.0.${node.at(-1)}`;

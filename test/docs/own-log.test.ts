@@ -42,7 +42,7 @@ const PAGE = 'docs/operate/start-small.md';
 const AUDIT = 'docs/understand/audit.md';
 const [, LOGGED, COSIGNERS] = codeBlocks(PAGE, 'yaml').map((text) => parse(text));
 const COMMANDS = commandsUnder(PAGE, 'When three have answered');
-const [SIGN = '', GIVE = ''] = commandsUnder('docs/operate/releases.md', 'In a logged fleet');
+const [SIGN = '', GIVE = ''] = commandsUnder('docs/operate/upgrade.md', 'In a logged fleet');
 const obstacle = await whyNoSandbox();
 
 describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
@@ -199,7 +199,7 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
     await expect.poll(metrics, PATIENT).toContain('holdfast_log_entries 1');
     expect(await metrics()).toMatch(/holdfast_witness_certificate_ends_timestamp_seconds [1-9]/);
     await publisher.type('sh publisher/install.sh && systemctl stop holdfast-refresh.timer');
-    const approve = indentedCommand('docs/operate/own-log.md', 'runuser');
+    const approve = indentedCommand('docs/operate/publishing.md', 'runuser');
     expect(await log.type(`echo '[]' >/tmp/restore.json && ${approve}`)).toContain('proposes no change');
   });
 
@@ -287,7 +287,7 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
     cpSync(join(publisher.root, 'var/lib/holdfast-publisher/state'), fleet.vault('publisher-state'), {
       recursive: true,
     });
-    const [, rebuild = '', apply] = commandsUnder('docs/operate/own-log.md', "If the log's host is lost");
+    const [, rebuild = '', apply] = commandsUnder('docs/operate/publishing.md', "If the log's host is lost");
     expect(await fleet.operator.type(rebuild)).toContain('Entries in the rebuilt log: 3.');
     await fleet.apply(apply);
     await publisher.start('holdfast-refresh');
@@ -321,7 +321,7 @@ describe('a company that runs its own log', { timeout: 1_500_000 }, () => {
   });
 
   test("a node's copy is deleted after a drill, and installing again leaves the host's token alone", async () => {
-    const remove = `${indentedCommand('docs/operate/custody.md', 'holdfast deploy delete-copy')} --yes`;
+    const remove = `${indentedCommand('docs/operate/ceremonies.md', 'holdfast deploy delete-copy')} --yes`;
     expect((await fleet.operator.try(remove)).screen).toContain('has passed no drill');
     const [drill = ''] = commandsOf('Drill the spares');
     await fleet.operator.type(drill, fleet.room.inTurn(['Carl', 'Eve'], 'nodes'));

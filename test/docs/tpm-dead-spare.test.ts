@@ -1,4 +1,4 @@
-/** Runs the commands of "Replace a spare" of docs/operate/replace.md for a logged fleet in TPM custody. */
+/** Runs the commands of "Replace a spare" of docs/operate/restore.md for a logged fleet in TPM custody. */
 import { expect, test } from 'vitest';
 import { deadSpareSteps } from './dead-spare.ts';
 import { commandsAfterLosing } from './disaster-rows.ts';

@@ -25,7 +25,7 @@ test("a pod opens a Luna's token and an nShield's", { timeout: 3_600_000 }, asyn
   // One after the other, in the default namespace.
   for (const node of ['node-1', 'node-2']) {
     const command = (start: string) =>
-      indentedCommand('docs/operate/kubernetes.md', start).replace('node-1', node);
+      indentedCommand('docs/operate/apply.md', start).replace('node-1', node);
     const log = () => expect.poll(() => shell.type('kubectl -n holdfast logs holdfast-0 -c core'), SLOWLY);
     const volume = await cluster.addVolume('holdfast');
     await shell.type(command('kubectl label node').replace('MACHINE', 'machine --overwrite'));

@@ -1,4 +1,4 @@
-# Takes a fleet's snapshot every day (docs/operate/kubernetes.md). "holdfast deploy" adds its settings and its store.
+# Takes a fleet's snapshot every day (docs/operate/apply.md). "holdfast deploy" adds its settings and its store.
 apiVersion: batch/v1
 kind: CronJob
 metadata:

@@ -83,7 +83,7 @@ async function init(options: Options): Promise<void> {
   mkdirSync(join(cwd, PINS_FOLDER), { recursive: true, mode: 0o700 });
   print(`Wrote ${file}. Replace each FILL IN in it, and make the tokens as ${PRESETS[hsm].guide} says.`);
   if (runtime === 'kubernetes')
-    print(`To give the pods the HSM's client, see "mountHsmClient" in docs/operate/kubernetes.md.`);
+    print(`To give the pods the HSM's client, see "mountHsmClient" in docs/operate/apply.md.`);
   print('Then run "holdfast deploy ceremony --check".');
 }
 

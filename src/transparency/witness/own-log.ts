@@ -1,5 +1,5 @@
 /**
- * The keys of a log that the operator runs itself (docs/operate/own-log.md). They are made in a folder of the deployment:
+ * The keys of a log that the operator runs itself (docs/operate/publishing.md). They are made in a folder of the deployment:
  *
  *   host/         what the log's host starts with: a SoftHSM with the keys of log and witness, its PIN, and its entries
  *   root/         a SoftHSM with the witness's root key, and its PIN. It never goes to the host.

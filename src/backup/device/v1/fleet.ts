@@ -1,7 +1,7 @@
 /**
  * A device whose backup key is in a fleet of release 0.1 (format version 1). Such a fleet cannot be
  * upgraded, and no newer fleet entry can name it. So the device keeps its profile beside the new one until
- * the key has moved (docs/operate/first-release.md). `Vault` needs owner keys, which that release lacks, so this
+ * the key has moved (docs/operate/new-fleet.md). `Vault` needs owner keys, which that release lacks, so this
  * folder alone uses the low-level client.
  */
 

@@ -1,6 +1,6 @@
 /**
  * Gives existing tokens of any kind new PINs, and their custodians new cards: after a card was lost, or when a
- * custodian leaves (docs/operate/custody.md). No key changes.
+ * custodian leaves (docs/operate/ceremonies.md). No key changes.
  */
 import { join } from 'node:path';
 import * as v from '#protocol/schema';

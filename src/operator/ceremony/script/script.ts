@@ -144,10 +144,7 @@ const backPage = ({ nextSteps = [] }: Plan<never>): Page => ({
   ],
 });
 
-/**
- * Estimated durations. They have not been measured with real people and HSMs (docs/operate/ceremonies.md, "How long
- * it takes").
- */
+/** Estimated durations. They have not been measured with real people and HSMs. */
 const SECONDS = {
   statement: 15,
   words: 60,

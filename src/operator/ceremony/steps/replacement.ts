@@ -1,6 +1,6 @@
 /**
  * The steps by which a spare becomes its node's token, and by which a planned replacement destroys the old
- * one (docs/operate/replace.md).
+ * one (docs/operate/restore.md).
  */
 import { existsSync } from 'node:fs';
 import { NODE_KEYS } from '#hsm/config';

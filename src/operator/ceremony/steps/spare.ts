@@ -1,5 +1,5 @@
 /**
- * The steps in which a node's token gets its spare (docs/operate/replace.md). They only read and sign with
+ * The steps in which a node's token gets its spare (docs/operate/restore.md). They only read and sign with
  * the certifying token, and add one object to it (the spare mark), so its node may keep running.
  */
 import { isDeepStrictEqual } from 'node:util';

@@ -1,6 +1,6 @@
 /**
  * Generates the settings and files for `tls.acme`, with which hosts renew their certificates
- * (docs/operate/certificates.md).
+ * (docs/operate/nodes.md).
  */
 import type { Deployment } from '../deployment.ts';
 import { deployFile, type Files, readAuthority } from '../layout.ts';

@@ -1,4 +1,4 @@
-/** Builds the parameters of the ceremony that replaces a node's TLS key (docs/operate/certificates.md). */
+/** Builds the parameters of the ceremony that replaces a node's TLS key (docs/operate/nodes.md). */
 import { fail } from '#protocol/base';
 import {
   activeToken,

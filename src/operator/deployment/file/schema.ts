@@ -262,7 +262,7 @@ export const deploymentSchema = v.strictObject({
     v.optional(matching(/^[a-z0-9][\w./:@-]*$/, 'expected the name of an image')),
     'The image of the release, for compose and kubernetes: NAME@sha256:DIGEST, or localhost/NAME if you load it on each host.',
   ),
-  kubernetes: described(kubernetes, 'For all clusters. docs/operate/kubernetes.md explains these keys.'),
+  kubernetes: described(kubernetes, 'For all clusters. docs/operate/apply.md explains these keys.'),
   appliance: v.optional(
     v.strictObject({
       vendors: described(

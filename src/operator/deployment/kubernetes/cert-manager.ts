@@ -1,6 +1,6 @@
 /**
  * Generates the resources with which cert-manager obtains and renews a node's certificate
- * (docs/operate/certificates.md).
+ * (docs/operate/nodes.md).
  */
 import { isIP } from 'node:net';
 import { acmeAuthority } from '../certificates/acme.ts';

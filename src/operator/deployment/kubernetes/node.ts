@@ -1,4 +1,4 @@
-/** Generates the kustomization that runs one node (docs/operate/kubernetes.md). */
+/** Generates the kustomization that runs one node (docs/operate/apply.md). */
 
 import type { Deployment } from '../deployment.ts';
 import { outerPorts } from '../hosts/configs.ts';

@@ -1,4 +1,4 @@
-/** Generates the kustomization of the CronJob that takes the daily snapshot (docs/operate/kubernetes.md). */
+/** Generates the kustomization of the CronJob that takes the daily snapshot (docs/operate/apply.md). */
 import type { Deployment } from '../deployment.ts';
 import { deployFile, type Files } from '../layout.ts';
 import { type Addition, fieldPatch, kustomization } from './kustomize.ts';

@@ -1,4 +1,4 @@
-/** Generates the host folder of a log that the operator runs (docs/operate/own-log.md). The folder has no root key. */
+/** Generates the host folder of a log that the operator runs (docs/operate/publishing.md). The folder has no root key. */
 import { existsSync } from 'node:fs';
 import { shellVariables } from '#platform/deployment';
 import { readJson, readText } from '#platform/system';

@@ -1,6 +1,6 @@
 /**
  * Keeps a repeated `deploy replace` from discarding a successor that may be the only token that can decrypt its
- * site's shares, or the latest snapshot (docs/operate/replace.md, "Repeating the command").
+ * site's shares, or the latest snapshot (docs/operate/restore.md, "Repeating the command").
  */
 import { DAY_MS, fail } from '#protocol/base';
 import type { Context } from '../ceremonies/later-ceremonies.ts';

@@ -13,8 +13,8 @@ import { codeBlocks, ROOT } from '../../../docs/pages.ts';
 import { writeKustomization } from './kustomization.ts';
 
 const KUBECTL = join(ROOT, 'node_modules/.conda/bin/kubectl');
-const [MOUNT, PROMETHEUS] = codeBlocks('docs/operate/kubernetes.md', 'yaml').map((text) => parse(text));
-const SOLVER = parse(codeBlocks('docs/operate/certificates.md', 'yaml')[0]!);
+const [, MOUNT, PROMETHEUS] = codeBlocks('docs/operate/apply.md', 'yaml').map((text) => parse(text));
+const SOLVER = parse(codeBlocks('docs/operate/nodes.md', 'yaml')[1]!);
 const ACME = { tls: { acme: { email: 'ops@example.org' } } };
 
 const withModule = (settings: object) => ({

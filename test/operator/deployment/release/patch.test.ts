@@ -1,5 +1,5 @@
 /**
- * Tests the signing of patch releases as in docs/operate/releases.md, by three people of whom the operator and the
+ * Tests the signing of patch releases as in docs/operate/upgrade.md, by three people of whom the operator and the
  * observer also hold cards. The tests build on each other.
  */
 import {
@@ -30,7 +30,7 @@ import { indentedCommand } from '../../../docs/pages.ts';
 import { FACTS, layOut } from '../../../node/release/small.ts';
 import { example, save } from '../example.ts';
 
-const command = (start: string): string => indentedCommand('docs/operate/releases.md', start);
+const command = (start: string): string => indentedCommand('docs/operate/upgrade.md', start);
 const ATTEST = command('holdfast ceremony attest');
 const REMOTE = command('holdfast deploy sign --remote');
 const GIVE = command('holdfast custodian give');
