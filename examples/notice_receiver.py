@@ -1,4 +1,4 @@
-"""Receives the nodes' notices (docs/integrate/notifications.md).
+"""Receives the nodes' notices (docs/integrate/support.md).
 
 python3 notice_receiver.py FLEET-ENTRY LOG PORT ISSUER SUBJECT...
 """

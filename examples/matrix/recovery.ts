@@ -1,6 +1,6 @@
 /**
  * Keeps Matrix's recovery key in the vault's secrets, so that a PIN opens the old messages on a new device.
- * docs/integrate/matrix.md explains it.
+ * docs/integrate/vault.md explains it.
  */
 import { HoldfastError, type LoginRequest, type Vault } from '@holdfast/client';
 import { type MatrixClient, MatrixError, Method } from 'matrix-js-sdk';

@@ -1,4 +1,4 @@
-/** The service that receives account events from the nodes (docs/integrate/notifications.md). It keeps all of them. */
+/** The service that receives account events from the nodes (docs/integrate/support.md). It keeps all of them. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -201,7 +201,7 @@ def owners_delayed(acts):
 
 
 def never_told(acts, lines):
-    """The account service hears of each event that a quorum of nodes has recorded (docs/integrate/notifications.md)."""
+    """The account service hears of each event that a quorum of nodes has recorded (docs/integrate/support.md)."""
     told = [line for line in lines["told"] if line["way"] == "passcode"]
     heard = {(line["event"], line["generation"], line["attempt"]) for line in told}
     for act in acts:

@@ -1,5 +1,5 @@
 /**
- * No interrupted call blocks a deletion by the app's backend (docs/integrate/delete-account.md). A read changes
+ * No interrupted call blocks a deletion by the app's backend (docs/integrate/support.md). A read changes
  * nothing, so interrupting a call at each of its writes covers all of its requests.
  */
 import './fast-crypto.ts';

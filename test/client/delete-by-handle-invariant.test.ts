@@ -1,5 +1,5 @@
 /**
- * Checks the invariant of docs/integrate/delete-account.md on generated sequences of calls, interruptions and
+ * Checks the invariant of docs/integrate/support.md on generated sequences of calls, interruptions and
  * actions of the owner.
  */
 import './fast-crypto.ts';

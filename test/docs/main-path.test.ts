@@ -13,7 +13,7 @@ const ENTRY_PAGES = ['README.md', ...APP_PATH, ...pathOf('Main path: run a fleet
 
 test("the app developer's path has no call of the low-level interface", () => {
   const text = APP_PATH.map(readPage).join('\n');
-  expect(APP_PATH).toHaveLength(4);
+  expect(APP_PATH).toHaveLength(6);
   expect(text + readPage('README.md')).not.toMatch(/\b(connect|openHistory|vault)\(|\bvault\.\w+\(/);
 });
 

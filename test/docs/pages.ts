@@ -12,10 +12,23 @@ export const PAGES: readonly string[] = globSync(['*.md', 'docs/**/*.md', 'softh
 /** @param page its path from the root, or the absolute path of a page of another release */
 export const readPage = (page: string): string => readFileSync(resolve(ROOT, page), 'utf8');
 
-/** The contents of a page's fenced code blocks in one language. */
-export function codeBlocks(page: string, language: string): string[] {
+/** The text under a heading of the second level, with its subsections. */
+export function chapterOf(page: string, heading: string): string {
+  const chapter = readPage(page)
+    .split(/^## /m)
+    .find((text) => text.startsWith(`${heading}\n`));
+  if (chapter === undefined) throw new Error(`${page} has no heading "## ${heading}"`);
+  return chapter;
+}
+
+/**
+ * The contents of a page's fenced code blocks in one language.
+ * @param chapter only those under this heading of the second level
+ */
+export function codeBlocks(page: string, language: string, chapter?: string): string[] {
+  const text = chapter === undefined ? readPage(page) : chapterOf(page, chapter);
   const fenced = new RegExp(`^\`\`\`${language}\n(.*?)^\`\`\`$`, 'gms');
-  return [...readPage(page).matchAll(fenced)].map(([, code = '']) => code);
+  return [...text.matchAll(fenced)].map(([, code = '']) => code);
 }
 
 /** The text under the heading that begins so. */

@@ -1,5 +1,5 @@
 /**
- * What happens to accounts reaches a service in another language: the one of docs/integrate/notifications.md. It is
+ * What happens to accounts reaches a service in another language: the one of docs/integrate/support.md. It is
  * unavailable while things happen, and a node is killed meanwhile.
  */
 import { type ChildProcess, spawn } from 'node:child_process';

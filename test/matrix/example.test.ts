@@ -9,7 +9,7 @@ import { codeBlocks, ROOT } from '../docs/pages.ts';
 import { TestFleet, withTenant } from '../e2e/fleet.ts';
 import { startSynapse } from './synapse.ts';
 
-const PAGE = 'docs/integrate/matrix.md';
+const PAGE = 'docs/integrate/vault.md';
 const PACKAGES = join(ROOT, 'node_modules/.matrix/node_modules');
 const PIN = '830947';
 const PASSWORD = 'of the homeserver';
@@ -31,7 +31,7 @@ beforeAll(async () => {
   symlinkSync(PACKAGES, join(folder, 'node_modules'));
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
   saveApp('recovery.ts', readFileSync(join(ROOT, 'examples/matrix/recovery.ts'), 'utf8'));
-  saveApp('app.ts', codeBlocks(PAGE, 'ts')[0]!);
+  saveApp('app.ts', codeBlocks(PAGE, 'ts', 'Matrix')[0]!);
   synapse = await startSynapse(folder);
   const service = JSON.parse(codeBlocks(PAGE, 'json')[0]!.replace('https://matrix.example.org', synapse.url));
   fleet = await TestFleet.up(3, (name, config) =>

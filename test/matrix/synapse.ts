@@ -1,5 +1,5 @@
 /**
- * A real Synapse on loopback, with the module and the settings of docs/integrate/matrix.md.
+ * A real Synapse on loopback, with the module and the settings of docs/integrate/vault.md.
  * @needs matrix
  */
 import { execFileSync, spawn } from 'node:child_process';
@@ -16,7 +16,7 @@ const LOGIN_PAGE = 'docs/integrate/login.md';
 const GENEROUS = { per_second: 1000, burst_count: 1000 };
 
 function configOf(folder: string, port: number): object {
-  const [modules = ''] = codeBlocks('docs/integrate/matrix.md', 'yaml');
+  const [modules = ''] = codeBlocks('docs/integrate/vault.md', 'yaml');
   return {
     ...parse(modules.replace('/etc/synapse', folder)),
     server_name: 'example.org',

@@ -24,7 +24,7 @@ function fileOf(name: string, blocks: readonly string[]): string {
 
 /** It compiles the samples of the manual along with the app. */
 export async function buildKotlinApp(): Promise<Command> {
-  const samples = ['android', 'trial']
+  const samples = ['android', 'testing']
     .flatMap((page) => codeBlocks(`docs/integrate/${page}.md`, 'kotlin'))
     .filter((code) => !code.startsWith('// Not compiled'));
   await buildOnce(BUILT, () => {

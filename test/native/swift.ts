@@ -26,7 +26,7 @@ const APP_FLAGS = [...QUICK, '-Xswiftc', '-Onone', '--disable-index-store'];
 export async function buildSwiftApp(): Promise<Command> {
   await buildOnce(BUILDS, () => {
     const project = newProject('app');
-    const samples = ['ios', 'trial']
+    const samples = ['ios', 'testing']
       .flatMap((page) => codeBlocks(`docs/integrate/${page}.md`, 'swift'))
       .filter((code) => !code.startsWith('// Not compiled'));
     expect(samples).not.toEqual([]);

@@ -58,7 +58,7 @@ it('Kotlin and Swift on Linux say why they do not trust the fleet', { timeout: 9
 });
 
 it('React Native says why it does not trust the fleet', async () => {
-  const { trialBackend } = await importPage('trial');
+  const { trialBackend } = await importPage('testing');
   const { server, user: userId, profile, folder } = newPhone('dana');
   const { login } = trialBackend(server, userId);
   const account = openBackupAccount({

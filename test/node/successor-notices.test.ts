@@ -1,6 +1,6 @@
 /**
  * Tenants verify the notices of a successor with the original fleet entry: the receiver of
- * docs/integrate/notifications.md, and that of a development fleet.
+ * docs/integrate/support.md, and that of a development fleet.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

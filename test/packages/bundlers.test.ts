@@ -1,6 +1,6 @@
 /**
  * The packed SDK in apps that Vite, webpack and esbuild build without a configuration file, in Chromium. The apps are in
- * web-app. They reach a trial fleet from their own origin, as docs/integrate/platforms.md says.
+ * web-app. They reach a trial fleet from their own origin, as docs/integrate/browsers.md says.
  *
  * @needs packages
  */

@@ -179,7 +179,7 @@ describe('a program that uses the client package', () => {
     expect(JSON.parse(stdout)).toEqual([{ keyChecked: true, missing: [] }, [], 'a cat', 8192, 'a cat']);
   });
 
-  it('runs the wallet, the messenger and the samples of docs/integrate/sdk-extras.md, with no fleet', async () => {
+  it('runs the wallet, the messenger and the samples of docs/integrate/account-details.md, with no fleet', async () => {
     const { stdout } = await run(NODE_22, ['nodenext/extras.js'], { cwd: project });
     const [wallet, messenger] = [
       [64, true, null],
@@ -251,7 +251,7 @@ describe('a program that uses the client package', () => {
     const url = `http://127.0.0.1:${port}`;
     await holdfastJson('dev', 'up', '--pinned', '--dir', fleet.folder, '--origin', url);
     const profile = readFileSync(join(fleet.folder, 'app-profile.json'), 'utf8');
-    const [relayed] = codeBlocks('docs/integrate/platforms.md', 'js');
+    const [relayed] = codeBlocks('docs/integrate/browsers.md', 'js', 'Add the passcode');
     const sample = firstSample()
       .replace(/^import .*node:fs.*$/m, '')
       .replace(/(?<=const profile = ).*/, () => `${profile};\n${relayed}`)

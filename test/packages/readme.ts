@@ -4,12 +4,15 @@
  */
 import { codeBlocks } from '../docs/pages.ts';
 
-const [FIRST_OF_QUICKSTART = '', ...TASKS_OF_ACCOUNT] = ['sdk', 'account-details'].flatMap((page) =>
-  codeBlocks(`docs/integrate/${page}.md`, 'ts'),
-);
+const [FIRST_OF_QUICKSTART = '', ...TASKS_OF_ACCOUNT] = [
+  ...codeBlocks('docs/integrate/sdk.md', 'ts'),
+  ...['Verify the person', 'Use the key without `Backups`'].flatMap((chapter) =>
+    codeBlocks('docs/integrate/account-details.md', 'ts', chapter),
+  ),
+];
 export const QUICKSTART = FIRST_OF_QUICKSTART;
 const [FIRST_OF_ACCOUNT = ''] = codeBlocks('docs/integrate/passcode.md', 'ts');
-const [FIRST = '', ...TASKS] = codeBlocks('docs/integrate/vault.md', 'ts');
+const [FIRST = '', ...TASKS] = codeBlocks('docs/integrate/vault.md', 'ts', 'The vault');
 
 /** The sample of passcode.md, for the person that the environment names. */
 export const firstSample = (): string => FIRST_OF_ACCOUNT.replace("'alice'", "String(process.env['NAME'])");
@@ -59,8 +62,8 @@ told.push((await unlock(vault, async () => '55190273')).key === key);
 console.log(JSON.stringify(told));
 `;
 
-/** The samples of sdk-extras.md and the two short examples, with the fleet in memory. */
-export const extrasDocument = (): string => `${codeBlocks('docs/integrate/sdk-extras.md', 'ts').join('\n')}
+/** The samples of passkeys, secrets and contacts, and the two short examples, with the fleet in memory. */
+export const extrasDocument = (): string => `${codeBlocks('docs/integrate/account-details.md', 'ts', 'Passkeys, secrets and contacts').join('\n')}
 import { MemoryFleet } from '@holdfast/client/testing';
 import * as messenger from './messenger.js';
 import { openWallet } from './wallet.js';
@@ -114,8 +117,8 @@ console.log(JSON.stringify([isSafe, hasAll, await mayBackUp(vault, third), await
 
 /** The samples of the app's server, and the messenger's backups, with the fleet in memory. */
 export const historyDocument =
-  (): string => `${codeBlocks('docs/integrate/history-server.md', 'ts').join('\n')}
-${codeBlocks('docs/integrate/delete-account.md', 'ts').join('\n')}
+  (): string => `${codeBlocks('docs/integrate/backup-details.md', 'ts', 'A server for backups').join('\n')}
+${codeBlocks('docs/integrate/support.md', 'ts', 'Delete an account').join('\n')}
 import { readFileSync } from 'node:fs';
 import { openHistory } from '@holdfast/client/history';
 import { folderStorage, restoreToFolder } from '@holdfast/client/history/node';

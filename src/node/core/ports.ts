@@ -113,7 +113,7 @@ export interface AccountServiceHealth {
   readonly fetchedMs?: number | undefined;
 }
 
-/** A message for a tenant's service, which the core composed and signed (docs/integrate/notifications.md). */
+/** A message for a tenant's service, which the core composed and signed (docs/integrate/support.md). */
 export interface NoticeMessage {
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string;

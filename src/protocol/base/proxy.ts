@@ -1,6 +1,6 @@
 /**
  * Chooses the HTTP proxy from environment variables, for the CLI and the SDK in Node
- * (docs/integrate/platforms.md#proxies).
+ * (docs/integrate/desktop.md#proxies).
  */
 import { fail } from './errors.ts';
 

@@ -1,13 +1,17 @@
 /** Makes one app of the samples in docs/integrate/backups.md. */
 import { codeBlocks } from '../../docs/pages.ts';
 
-const PAGES = ['docs/integrate/backups.md', 'docs/integrate/backup-details.md'];
+const SAMPLES = [
+  ...codeBlocks('docs/integrate/backups.md', 'ts'),
+  ...['Several devices', 'Restore', 'Deleted data'].flatMap((chapter) =>
+    codeBlocks('docs/integrate/backup-details.md', 'ts', chapter),
+  ),
+];
 
 /** Returns the source of a module whose `startApp` takes what the page leaves to the app. */
 export function backupsDocument(): string {
-  const samples = PAGES.flatMap((page) => codeBlocks(page, 'ts')).join('\n');
   const isImport = (line: string) => line.startsWith('import ');
-  const lines = samples.split('\n');
+  const lines = SAMPLES.join('\n').split('\n');
   const runSample = codeBlocks('docs/integrate/sdk.md', 'ts').find((code) => code.includes('function run('));
   return `${lines.filter(isImport).join('\n')}
 import { rm } from 'node:fs/promises';

@@ -1,4 +1,4 @@
-/** Checks the guarantees of docs/integrate/delete-account.md for `deleteAccount`, on fixed and generated sequences. */
+/** Checks the guarantees of docs/integrate/support.md for `deleteAccount`, on fixed and generated sequences. */
 import '../fast-crypto.ts';
 import '../../seed.ts';
 import * as fc from 'fast-check';

@@ -4,7 +4,7 @@ import { buffer } from 'node:stream/consumers';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { memoryTexts } from '../../../src/client/index.ts';
 import { Phone } from './marked.ts';
-import { importPage, importSample } from './samples.ts';
+import { importChapter, importSample } from './samples.ts';
 import { KEY, noise, Site } from './site.ts';
 
 it('the example messenger keeps its snapshot during a restore, and gives advice if the quota is full', async () => {
@@ -27,7 +27,7 @@ it('the low-level samples of the manual back up and restore', async () => {
   const texts = memoryTexts();
   vi.stubGlobal('localStorage', texts);
   onTestFinished(() => void vi.unstubAllGlobals());
-  const { historyOf, backUp, restore } = await importPage('history');
+  const { historyOf, backUp, restore } = await importChapter('vault', 'Histories');
   const site = new Site();
   const history = historyOf(site.vault, KEY, site.storage);
   const items = ['messages.db', 'cat.jpg'].map((name) => ({ name, data: noise(name, 100) }));

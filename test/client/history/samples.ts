@@ -30,3 +30,7 @@ export function importSample(code: string) {
  */
 export const importPage = (...names: string[]) =>
   importSample(names.flatMap((name) => codeBlocks(`docs/integrate/${name}.md`, 'ts')).join('\n'));
+
+/** Imports the samples under one heading of the second level. */
+export const importChapter = (name: string, heading: string) =>
+  importSample(codeBlocks(`docs/integrate/${name}.md`, 'ts', heading).join('\n'));

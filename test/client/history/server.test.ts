@@ -14,7 +14,7 @@ import {
 import { garageInstalled, type ObjectStore, startStore } from '../../backup/s3/object-store.ts';
 import { Phone } from './marked.ts';
 import { handlerFor, makeBucket, meteredStorage, setVersioning } from './metered.ts';
-import { importPage, importSample } from './samples.ts';
+import { importChapter, importSample } from './samples.ts';
 import { contentOf, database, MIB, photo, photos, restored, Site } from './site.ts';
 
 const batchOf = (...requests: object[]) =>
@@ -81,7 +81,7 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('historyHandl
     onTestFinished(() => server.close().closeAllConnections());
     await once(server, 'listening');
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-    const sample = await importPage('history-server');
+    const sample = await importChapter('backup-details', 'A server for backups');
     await testStorage(
       sample.storageOf(url, async () => '+15550199'),
       5,

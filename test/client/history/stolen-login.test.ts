@@ -1,5 +1,5 @@
 /**
- * Tests the bucket settings and the recipes of docs/integrate/history-server.md.
+ * Tests the bucket settings and the recipes of docs/integrate/backup-details.md.
  * @needs tools
  */
 import { readFileSync } from 'node:fs';
@@ -15,10 +15,10 @@ import { type ObjectStore, startStore } from '../../backup/s3/object-store.ts';
 import { codeBlocks } from '../../docs/pages.ts';
 import { ALL, Phone } from './marked.ts';
 import { makeBucket, meteredStorage } from './metered.ts';
-import { importPage, newFolder } from './samples.ts';
+import { importChapter, newFolder } from './samples.ts';
 import { contentOf, KEY, restored, Site } from './site.ts';
 
-const PAGE = 'docs/integrate/history-server.md';
+const PAGE = 'docs/integrate/backup-details.md';
 let store: ObjectStore;
 let handler: HistoryHandler;
 
@@ -89,7 +89,7 @@ it.each([
 ])(
   'the sample for deleting an account removes all versions after $days days, and none before (key: $hasKey)',
   async ({ user, hasKey, days }) => {
-    const { continueDeletion, TABLE } = await importPage('delete-account');
+    const { continueDeletion, TABLE } = await importChapter('support', 'Delete an account');
     const fleet = new MemoryFleet();
     const vault = await fleet.connect(user);
     await vault.store('83120465', KEY);

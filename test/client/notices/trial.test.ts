@@ -1,5 +1,5 @@
 /**
- * Tests the backend of docs/integrate/notifications.md behind the webhook of a trial fleet, with real delays.
+ * Tests the backend of docs/integrate/support.md behind the webhook of a trial fleet, with real delays.
  */
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -20,7 +20,7 @@ import {
 import { connect } from '../../../src/client/platforms/node/index.ts';
 import { clientOf } from '../../../src/client/vault/internals.ts';
 import { holdfast, holdfastJson } from '../../cli/holdfast.ts';
-import { importPage } from '../history/samples.ts';
+import { importChapter } from '../history/samples.ts';
 
 const BUSY_MS = 400_000;
 const POLL = { timeout: 60_000, interval: 300 };
@@ -73,7 +73,7 @@ async function waitsOf(user: string): Promise<number[]> {
 it(
   "the manual's backend sends one message for each request, across restarts and a failure to send",
   async () => {
-    const { serviceFor } = await importPage('notifications');
+    const { serviceFor } = await importChapter('support', 'Notify users');
     const fleet = { tenant: 'development', entry: read('fleet-entry.json') };
     const dana = accountIdOf(fleet, JSON.parse(read('profile.json')).accounts, 'dana');
     const sent: NoticeMessage[] = [];

@@ -49,7 +49,7 @@ function observe(backups: Backups): Promise<string[]> {
 export async function startReactNative(settings: Settings) {
   const { profile, folder, data, passcode, user: userId } = settings;
   mkdirSync(data, { recursive: true });
-  const sample = await importPage('react-native', 'trial');
+  const sample = await importPage('react-native', 'testing');
   const trial = sample.trialBackend(settings.server, userId);
   const libraries = librariesFor(settings);
   const database = openDatabase(data);

@@ -1,4 +1,4 @@
-/** Runs a block of docs/integrate/providers.md, with the real exchange and the node's real check of access tokens. */
+/** Runs a block of docs/integrate/exchange.md, with the real exchange and the node's real check of access tokens. */
 import { createHmac } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,7 +20,7 @@ import { parsePublishedProfile } from '../../../src/platform/files/profile.ts';
 import * as v from '../../../src/protocol/base/schema.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { accountId, PASSCODE } from '../../../src/protocol/registration/slot.ts';
-import { readPage } from '../../docs/pages.ts';
+import { chapterOf } from '../../docs/pages.ts';
 import { example, save } from '../../operator/deployment/example.ts';
 import { SECRET } from './providers.ts';
 
@@ -53,8 +53,8 @@ function generated({ accountService, exchange, profile }: Block, folder: string)
   };
 }
 
-const sections = readPage('docs/integrate/providers.md').matchAll(
-  /^## (.*)\n\n(.*)$[\s\S]*?```json\n([^`]*)/gm,
+const sections = chapterOf('docs/integrate/exchange.md', 'Settings for each provider').matchAll(
+  /^### (.*)\n\n(.*)$[\s\S]*?```json\n([^`]*)/gm,
 );
 export const BLOCKS = new Map(
   [...sections].map(([, name = '', tried, json = '']) => [name, { tried, json }]),

@@ -1,5 +1,5 @@
 /**
- * Every block of docs/integrate/providers.md signs a person in, as it is written but for its addresses. The
+ * Every block of docs/integrate/exchange.md signs a person in, as it is written but for its addresses. The
  * readers of configurations, the exchange and the node's check of access tokens are the real ones.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Plays the providers of docs/integrate/providers.md on one local server, each below the name of its host.
+ * Plays the providers of docs/integrate/exchange.md on one local server, each below the name of its host.
  * What they answer comes from their own documents and sources. None of it was compared with a real service.
  *
  * - Apple: developer.apple.com/documentation/signinwithapplejs/authorizationi/id_token

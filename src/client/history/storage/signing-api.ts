@@ -1,4 +1,4 @@
-/** Defines the messages between `serverStorage` and `historyHandler` (docs/integrate/history-server.md). */
+/** Defines the messages between `serverStorage` and `historyHandler` (docs/integrate/backup-details.md). */
 import * as v from '#protocol/schema';
 
 export const BATCH_MAX = 256;

@@ -1,6 +1,6 @@
 /**
  * Announces and finishes a deletion whose caller keeps nothing but a handle: a backend's, or a reset. To the nodes it
- * is an ordinary announcement. `AccountManager` documents the calls, and docs/integrate/delete-account.md their invariants.
+ * is an ordinary announcement. `AccountManager` documents the calls, and docs/integrate/support.md their invariants.
  *
  * Only the nodes know whether a wait is over, and asking them deletes the slot if it is. So each round first
  * checks the whole account, and then sends only the tombstone of the first remaining slot.

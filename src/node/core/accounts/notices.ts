@@ -1,5 +1,5 @@
 /**
- * A notice tells the tenant's service that something happened to an account (docs/integrate/notifications.md). Each node sends
+ * A notice tells the tenant's service that something happened to an account (docs/integrate/support.md). Each node sends
  * notices about what it recorded itself. Nodes name the same event by the same id, so the service can count
  * it once, and see how many nodes say so.
  *

@@ -136,7 +136,7 @@ const tenant = v.strictObject({
   accountServices: v.list(accountService, 1, 16),
   eventsUrl: documented(
     v.optional(httpsUrl),
-    "URL of the tenant's webhook, to which the node reports account events (docs/integrate/notifications.md).",
+    "URL of the tenant's webhook, to which the node reports account events (docs/integrate/support.md).",
     'see which accounts are used and when, and withhold the events from the service',
   ),
   eventsCaFile: documented(

@@ -20,7 +20,7 @@ export interface TenantsHealth {
   readonly notices: () => readonly NoticesHealth[];
 }
 
-/** The state of notice delivery to a tenant's service (docs/integrate/notifications.md). */
+/** The state of notice delivery to a tenant's service (docs/integrate/support.md). */
 export interface NoticesHealth {
   readonly tenant: string;
   readonly waiting: number;

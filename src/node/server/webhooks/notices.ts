@@ -1,6 +1,6 @@
 /**
  * Posts notices to a tenant's service, in order, until the service accepts each with a 2xx status
- * (docs/integrate/notifications.md). Other messages are retried with growing pauses.
+ * (docs/integrate/support.md). Other messages are retried with growing pauses.
  *
  * If the service answers one notice with errors for an hour, although it accepts an empty message, that
  * notice counts as lost, and the others get their turn. The account's own history still has the event.

@@ -82,6 +82,6 @@ export function requireSameAccounts(folder: Folder): void {
   if (why !== undefined)
     fail(
       'configuration',
-      `${folder.deployment.file}: ${why}. Change it back. To move to another provider, see docs/integrate/change-provider.md. If nobody needs those accounts, run "holdfast deploy generate --hide-accounts"`,
+      `${folder.deployment.file}: ${why}. Change it back. To move to another provider, see docs/integrate/exchange.md. If nobody needs those accounts, run "holdfast deploy generate --hide-accounts"`,
     );
 }

@@ -1,5 +1,5 @@
 /**
- * Receives the notices of a development fleet (docs/integrate/notifications.md), and shows what happened to whom: `holdfast
+ * Receives the notices of a development fleet (docs/integrate/support.md), and shows what happened to whom: `holdfast
  * dev events`. It keeps them only in memory.
  *
  *   POST /events    notices of one node, signed by it

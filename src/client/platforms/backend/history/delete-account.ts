@@ -1,5 +1,5 @@
 /**
- * Deletes a person's key and then their backups, for the app's backend (docs/integrate/delete-account.md).
+ * Deletes a person's key and then their backups, for the app's backend (docs/integrate/support.md).
  *
  * If a fleet has the key, the nodes make the deletion wait, and the owner's devices can cancel it. If none has, the
  * person may have turned backups off. But a wrong issuer and a restored fleet look the same, and then no device

@@ -1,4 +1,4 @@
-/** Signs the requests of `serverStorage`, each for one user's prefix (docs/integrate/history-server.md). */
+/** Signs the requests of `serverStorage`, each for one user's prefix (docs/integrate/backup-details.md). */
 import { decodeText } from '#protocol/api';
 import { fail, fromUtf8, readAtMost, toHex, utf8 } from '#protocol/base';
 import { MANIFEST_BYTES_MAX } from '../../../history/format/manifest.ts';

@@ -5,7 +5,7 @@
  */
 import type { Notice } from './verify.ts';
 
-/** The kinds of messages for the owner (docs/integrate/notifications.md). Later releases may add kinds. */
+/** The kinds of messages for the owner (docs/integrate/support.md). Later releases may add kinds. */
 export type MessageKind =
   | 'deletion-requested'
   | 'replacement-requested'

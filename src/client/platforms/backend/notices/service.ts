@@ -1,4 +1,4 @@
-/** Receives the nodes' notices, and sends one message for each request (docs/integrate/notifications.md). */
+/** Receives the nodes' notices, and sends one message for each request (docs/integrate/support.md). */
 import { fail, readAtMost, systemClock } from '#protocol/base';
 import { sleep } from '../../../vault/transport/abort.ts';
 import { dueMessages, GATHER_MS, type NoticeMessage } from './messages.ts';

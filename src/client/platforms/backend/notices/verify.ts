@@ -1,4 +1,4 @@
-/** Verifies the notices that a node posts to a tenant's webhook (docs/integrate/notifications.md). */
+/** Verifies the notices that a node posts to a tenant's webhook (docs/integrate/support.md). */
 import { fail, fromBase64url, fromUtf8, type Id, isBytes, systemClock, utf8 } from '#protocol/base';
 import { type Fleet, type FleetEntry, nodeOf, parseEntry, reviveEntry } from '#protocol/fleet';
 import { accountId } from '#protocol/registration';
