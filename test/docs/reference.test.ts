@@ -10,11 +10,11 @@ import * as node from '../../src/node/core/config/config.ts';
 import * as exchange from '../../src/node/exchange/config.ts';
 import { operatorConfigSchema } from '../../src/operator/config.ts';
 import { deploymentSchema } from '../../src/operator/deployment/file/schema.ts';
-import { EFFECTS, effectsOf } from '../../src/operator/deployment/plan/effects.ts';
+import { EFFECTS, type Effect, effectsOf } from '../../src/operator/deployment/plan/effects.ts';
 import { EXIT_CODES } from '../../src/platform/terminal/report.ts';
 import { codes } from '../../src/protocol/base/errors.ts';
 import * as witness from '../../src/transparency/witness/config.ts';
-import { configurationList } from '../project/configuration.ts';
+import { configurationList, describeMisuse } from '../project/configuration.ts';
 import { codeBlocks, ROOT, readPage } from './pages.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-examples-'));
@@ -30,7 +30,7 @@ async function expectGenerated(page: string, heading: string, text: string): Pro
 /** The items for the keys of `token` that only the node's page lists. The other pages link to it. */
 const SHARED_TOKEN_KEYS = /^- `token\.(?:pin\.|serial|profile|initString).*\n(?: .*\n)*/gm;
 
-// Each page states its most common "Worst misuse" once, in its introduction.
+// Each page states its most common misuse of a setting once, in its introduction.
 test.each([
   ['node', node.configSchema, 'deny service at this node'],
   ['operator', operatorConfigSchema, 'keep this operator from publishing'],
@@ -40,22 +40,39 @@ test.each([
   const page = `docs/reference/${name}-configuration.md`;
   const list = configurationList(schema)
     .split('\n')
-    .filter((line) => line !== `  - **Worst misuse:** ${defaultAtMost}.`)
+    .filter((line) => line !== `  - ${describeMisuse(defaultAtMost)}`)
     .join('\n');
   expect(readPage(page)).toContain(`can only ${defaultAtMost}.`);
   return expectGenerated(page, 'Keys', name === 'node' ? list : list.replace(SHARED_TOKEN_KEYS, ''));
 });
 
+/** Each completes a sentence that begins with "A change". */
+const EFFECT_PHRASES: Readonly<Record<Effect, string>> = {
+  nothing: 'affects only later ceremonies',
+  reload: 'is installed without restarting a node',
+  server: "restarts the nodes' servers",
+  core: "restarts the nodes' cores",
+  clients: 'must reach the clients',
+  ceremony: 'needs a ceremony',
+  permanent: 'is not possible once the fleet exists',
+};
+const ALL_OF = new Intl.ListFormat('en-GB');
+const ONE_OF = new Intl.ListFormat('en-GB', { type: 'disjunction' });
+
+const describeEffects = (effects: readonly Effect[]): string =>
+  ALL_OF.format(effects.map((effect) => EFFECT_PHRASES[effect]));
+
 function effectNotes(key: string): string[] {
   const { effects, byRuntime = {} } = EFFECTS[key] ?? expect.fail(`${key} has no row in plan/effects.ts`);
-  const inRuntimes = Object.entries(byRuntime).map(([runtime, own]) => ` With \`${runtime}\`: ${own}.`);
+  const sentences = [`A [change](#effects) ${describeEffects(effects)}.`];
+  for (const [runtime, own] of Object.entries(byRuntime))
+    sentences.push(`With \`runtime: ${runtime}\`, a change ${describeEffects(own)}.`);
   const inner = Object.entries(EFFECTS).filter(([name]) => name.startsWith(`${key}.`));
-  const exceptions = [...Map.groupBy(inner, ([, row]) => row.effects.join(', '))].map(
-    ([own, rows]) => ` For ${rows.map(([name]) => `\`${name.slice(key.length + 1)}\``).join(', ')}: ${own}.`,
-  );
-  return [
-    `**[Effect](#effects) of a change:** ${effects.join(', ')}.${inRuntimes.join('')}${exceptions.join('')}`,
-  ];
+  for (const [phrase, rows] of Map.groupBy(inner, ([, row]) => describeEffects(row.effects))) {
+    const names = rows.map(([name]) => `\`${name.slice(key.length + 1)}\``);
+    sentences.push(`A change of ${ONE_OF.format(names)} ${phrase}.`);
+  }
+  return [sentences.join(' ')];
 }
 
 test('the reference lists every key of the deployment file, and each has an effect', () =>

@@ -63,7 +63,8 @@ console.log(JSON.stringify(told));
 `;
 
 /** The samples of passkeys, secrets and contacts, and the two short examples, with the fleet in memory. */
-export const extrasDocument = (): string => `${codeBlocks('docs/integrate/account-details.md', 'ts', 'Passkeys, secrets and contacts').join('\n')}
+export const extrasDocument =
+  (): string => `${codeBlocks('docs/integrate/account-details.md', 'ts', 'Passkeys, secrets and contacts').join('\n')}
 import { MemoryFleet } from '@holdfast/client/testing';
 import * as messenger from './messenger.js';
 import { openWallet } from './wallet.js';

@@ -17,6 +17,17 @@ interface Described {
 /** @returns more lines about a key, such as `sites[].url` */
 type Notes = (key: string) => readonly string[];
 
+/**
+ * Makes a sentence of a key's `atMost`. That is a verb phrase, or `nothing`, or `as` with another key. It may begin
+ * with what else the attacker needs, as in `with the token: `.
+ */
+export function describeMisuse(atMost: string): string {
+  const [, further, harm = atMost] = /^with ([^:]+): (.*)/.exec(atMost) ?? [];
+  const controlled = further === undefined ? 'this setting' : `this setting and ${further}`;
+  const action = harm.replace(/^as /, 'do the same as with ').replace(/^nothing/, 'do nothing');
+  return `Whoever controls ${controlled} can ${action}.`;
+}
+
 function* items(described: Described, prefix: string, notes: Notes): Generator<string> {
   for (const [name, key] of Object.entries(described.properties ?? {})) {
     if (key.description === undefined && key.items?.properties !== undefined)
@@ -30,7 +41,7 @@ function* items(described: Described, prefix: string, notes: Notes): Generator<s
           : `default \`${JSON.stringify(key.default)}\``;
       const kind = key.enum === undefined ? key.type : key.enum.map((word) => `\`${word}\``).join(' or ');
       yield wrapped('- ', `\`${prefix}${name}\` (${kind}, ${presence}): ${key.description}`);
-      if (key.atMost !== undefined) yield wrapped('  - ', `**Worst misuse:** ${key.atMost}.`);
+      if (key.atMost !== undefined) yield wrapped('  - ', describeMisuse(key.atMost));
       for (const note of notes(`${prefix}${name}`)) yield wrapped('  - ', note);
     }
   }
@@ -82,6 +93,7 @@ function describeSchema(schema: Parts): Described {
     ...(type === 'union' && {
       type: options?.map((one) => describeSchema(one as Parts).type).join(' or ') ?? '',
     }),
+    ...(type === 'literal' && { type: `\`${schema.literal}\`` }),
     ...(type === 'picklist' && options && { enum: options }),
     ...(type === 'variant' && { variants: describeVariants(options as readonly Parts[]) }),
     ...(item && { items: describeSchema(item) }),

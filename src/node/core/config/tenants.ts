@@ -54,7 +54,7 @@ const accountService = v.pipe(
     subjectClaim: documented(
       v.optional(word, 'sub'),
       "The claim that identifies the user. A user's value must never change. For Okta, use `uid`.",
-      'point to other accounts. With a claim that people can edit: log in as anyone of this tenant',
+      'point to other accounts, or choose a claim that people can edit, and so log in as anyone of this tenant',
     ),
     clients: documented(
       v.optional(v.list(word, 0, 64), []),
@@ -68,7 +68,7 @@ const accountService = v.pipe(
     jwksFile: documented(
       v.optional(word),
       "File with the issuer's public keys (RFC 7517). Read at the start.",
-      "log in as anyone of this tenant: spend people's guesses visibly, announce replacements that owners can cancel",
+      "log in as anyone of this tenant, and so visibly use up people's guesses, or announce replacements that the owners can cancel",
     ),
     jwksUrl: documented(
       v.optional(httpsUrl),

@@ -48,7 +48,7 @@ const hostKeys = {
   ),
   endorsement: described(
     v.optional(path),
-    "PEM or DER: the endorsement certificate of an appliance's TPM, if the TPM does not hold that certificate.",
+    "A PEM or DER file with the endorsement certificate of an appliance's TPM, if the TPM does not hold that certificate.",
   ),
   provider: described(v.optional(word), 'With `custody: tpm`: who runs the TPM, if it is a virtual one.'),
   uncloneable: described(
@@ -101,10 +101,10 @@ const site = v.strictObject({
   name: described(
     // The limit is 23, because a token's label has 32 bytes, and a spare's label may end in "-spare-14".
     matching(/^[a-z0-9][a-z0-9-]{0,22}$/, 'expected up to 23 small letters, digits and -'),
-    'Name of the node and of its token. Permanent.',
+    'The permanent name of the node and of its token.',
   ),
-  region: described(word, 'Where the node is. Permanent.'),
-  operator: described(v.optional(word), 'Who runs the node, unless `organisation` runs all. Permanent.'),
+  region: described(word, 'The region or the hosting provider of the node. It is permanent.'),
+  operator: described(v.optional(word), 'Who runs the node, if `organisation` is unset. It is permanent.'),
   url: described(
     v.httpsUrl(255),
     'Where clients reach the node. If the port is below 1024, the node itself listens on 8443.',
@@ -113,7 +113,10 @@ const site = v.strictObject({
     v.optional(v.list(matching(/^[a-z0-9.-]{1,253}$/, 'expected a host name in small letters'), 0, 16)),
     "More host names for the node's certificate. Default: the names that `url` had before.",
   ),
-  peer: described(v.optional(address), 'The address for peers. Default: the host of `url`, port 8444.'),
+  peer: described(
+    v.optional(address),
+    'The address at which the other nodes reach this node. Default: the host of `url`, port 8444.',
+  ),
   metrics: described(
     v.optional(address),
     'Where the node serves /metrics and /ready. Default: 127.0.0.1:9464.',
@@ -124,7 +127,7 @@ const site = v.strictObject({
     "Who keeps the PINs of the site's tokens: custodians, or the TPMs of their appliances. `tpm` is experimental, and permanent.",
   ),
   sealPin: described(v.optional(v.boolean(), true), 'Whether an appliance keeps its PIN across restarts.'),
-  storePin: described(v.optional(storePin), 'In place of `storePin`, for this site.'),
+  storePin: described(v.optional(storePin), 'Overrides the top-level `storePin` for this site.'),
   custodians: described(v.optional(custodians), "Who keeps the cards of this site's tokens."),
   token: described(token, "The node's token."),
   spare: described(
@@ -133,7 +136,7 @@ const site = v.strictObject({
   ),
   kubernetes: described(
     kubernetes,
-    "For this site's cluster. These keys replace those at the top of the file.",
+    "Settings for this site's Kubernetes cluster. These keys replace those at the top of the file.",
   ),
   node: extraKeys("this site's node.json"),
 });
@@ -174,18 +177,18 @@ const logged = v.strictObject({
   ),
   cosigners: described(
     v.optional(v.list(cosigner, 1, 16)),
-    'For each cosigner its offer.json, or for any C2SP witness its `name`, `key` (vkey) and `url`, and `monitoringUrl` if that differs. A root needs them.',
+    'The cosigners, without which no root can be signed. An item is the path of an offer.json. For any other C2SP witness, it has `name`, `key` (vkey) and `url`, and `monitoringUrl` if that differs from `url`.',
   ),
   standby: v.optional(
     v.strictObject({
       offer: described(path, 'The offer.json of a standby, which continues the log if the witness is lost.'),
       threshold: described(
         v.optional(v.int(1, 16)),
-        "How many cosigners must attest the witness's silence. Default: a majority. With `custody: tpm`, `appliance.cosignerThreshold` takes its place.",
+        'How many cosigners must attest that the witness does not answer, before the standby can take over. Default: a majority. With `custody: tpm`, `appliance.cosignerThreshold` takes its place.',
       ),
       silenceSeconds: described(
         v.optional(v.int(1)),
-        'How long that silence must last. Default: a week. With `custody: tpm`, the sealed waiting time takes its place.',
+        'How long the witness must have been silent before a takeover. Default: a week. With `custody: tpm`, the sealed waiting time takes its place.',
       ),
     }),
   ),
@@ -235,15 +238,15 @@ const snapshots = v.strictObject({
 export const deploymentSchema = v.strictObject({
   name: described(
     matching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, 'expected a name such as vault.example.org'),
-    'The namespace of all accounts. Permanent.',
+    'The permanent name of the service, which is part of the id of every account.',
   ),
   succeeds: described(
     v.optional(path),
-    'The deployment file of the fleet that this one replaces. Permanent, except for its path.',
+    'The deployment file of the fleet that this one replaces. You can move that file, but cannot name another fleet later.',
   ),
   level: described(
     v.picklist(['pinned', 'logged']),
-    'pinned: clients get the fleet keys in a file. logged: they get them from a log that others cosign.',
+    'With `pinned`, clients get the fleet keys in a file. With `logged`, they get the keys from a public log that others cosign.',
   ),
   organisation: described(v.optional(word), 'The one organisation that runs all sites, if there is one.'),
   release: described(
@@ -252,17 +255,17 @@ export const deploymentSchema = v.strictObject({
   ),
   runtime: described(
     v.optional(v.picklist(['systemd', 'compose', 'kubernetes', 'appliance']), 'systemd'),
-    'What runs the nodes.',
+    'How the nodes run on their hosts.',
   ),
   storePin: described(
     v.optional(storePin, 'never'),
-    "Whether hosts store their PIN once custodians have given it, and so restart by themselves. tpm: bound to the host's TPM, with systemd. disk: also without a TPM, so that a stolen disk can give the PIN.",
+    "Whether hosts store their PIN once custodians have given it, and so restart by themselves. `tpm` binds the PIN to the host's TPM, and needs systemd. `disk` needs no TPM, so a stolen disk can reveal the PIN.",
   ),
   image: described(
     v.optional(matching(/^[a-z0-9][\w./:@-]*$/, 'expected the name of an image')),
     'The image of the release, for compose and kubernetes: NAME@sha256:DIGEST, or localhost/NAME if you load it on each host.',
   ),
-  kubernetes: described(kubernetes, 'For all clusters. docs/operate/apply.md explains these keys.'),
+  kubernetes: described(kubernetes, 'Settings for all clusters, which docs/operate/apply.md explains.'),
   appliance: v.optional(
     v.strictObject({
       vendors: described(
@@ -279,7 +282,7 @@ export const deploymentSchema = v.strictObject({
       ),
       waitSeconds: described(
         v.optional(v.int(0), WAIT_SECONDS),
-        'With `custody: tpm`: how long a new image, firmware, spare or policy waits in the log. Permanent. Use less than a week only for trials.',
+        'With `custody: tpm`: how long a new image, firmware, spare or policy waits in the log. This time is permanent. Use less than a week only for trials.',
       ),
       cosignerThreshold: described(
         v.optional(v.int(1, 16), 1),
@@ -293,7 +296,7 @@ export const deploymentSchema = v.strictObject({
   ),
   network: described(
     v.optional(v.nonEmptyText(128)),
-    "What the ceremony's machine must be connected to, if anything.",
+    "Describes the network to which the ceremony's machine must be connected, if it needs one.",
   ),
   accounts: described(
     v.optional(v.int(1)),
@@ -323,10 +326,13 @@ export const deploymentSchema = v.strictObject({
   signing: described(token, 'The token of the release signing key.'),
   sites: v.list(site, 1, 7),
   login: v.strictObject({
-    issuer: described(v.httpUrl(255), 'Your signer or provider, exactly as its tokens name it. Permanent.'),
+    issuer: described(v.httpUrl(255), 'The permanent name of your signer or provider, as in its tokens.'),
     clientId: described(word, 'The public client that you registered at the issuer.'),
     audience: described(word, "`aud` of the issuer's access tokens."),
-    tenant: described(v.optional(v.nonEmptyText(64), 'default'), 'The name of the tenant. Permanent.'),
+    tenant: described(
+      v.optional(v.nonEmptyText(64), 'default'),
+      'The permanent name of the tenant, which is the app whose users the fleet serves.',
+    ),
     minWaitSeconds: described(
       v.optional(v.int(0)),
       'The shortest waiting time that users may choose, also for a recovery by contacts. `holdfast init` writes a day. Raising it later blocks changes in accounts whose waiting time is shorter.',
@@ -335,13 +341,13 @@ export const deploymentSchema = v.strictObject({
       v.strictObject({
         expirySeconds: described(
           v.optional(v.int(1, 365 * 86_400)),
-          'How long after its waiting time an announced change can still be made. After that, the change expires, and must be announced again. Without this key, nodes take 30 days.',
+          'How long after its waiting time an announced change can still be made. After that, the change expires, and must be announced again. The default is 30 days.',
         ),
       }),
     ),
     caFile: described(
       v.optional(path),
-      "PEM: the authority of the provider's certificate, if it is your own.",
+      "A PEM file with the authority of the provider's certificate, if it is your own.",
     ),
     node: extraKeys("the nodes' account service"),
     client: extraKeys('`accounts` in the profile'),
@@ -350,11 +356,11 @@ export const deploymentSchema = v.strictObject({
     v.strictObject({
       caFile: described(
         v.optional(path),
-        "PEM: the authority of the nodes' certificates, if it is your own.",
+        "A PEM file with the authority of the nodes' certificates, if it is your own.",
       ),
       caKeyFile: described(
         v.optional(path),
-        'PEM: the P-256 key of that authority. `deploy` then certifies the nodes itself.',
+        'A PEM file with the P-256 key of that authority. `deploy` then certifies the nodes itself.',
       ),
       acme: described(
         v.optional(
