@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import type { openHistory } from '../../src/client/history.ts';
+import { openHistory } from '../../src/client/history.ts';
 import { DAY_MS, HOUR_MS, World } from '../client/backups/world.ts';
 import { checkOut } from '../e2e/earlier-releases.ts';
 import { sdkEntry } from '../sdk-entry.ts';
@@ -19,11 +19,19 @@ function oldDeviceIn({ key, bucket, fleet }: World, commit = LAST_RELEASE.commit
   return release.openHistory({ key, storage: bucket.storage(), device: 'old', clock: () => fleet.nowMs });
 }
 
+/** Begins the storage with a backup of an old release, so that today's devices write what that release reads. */
+async function beginWithOldBackup(world: World, commit?: string, marks = [crypto.randomUUID()]) {
+  await world.phone();
+  return oldDeviceIn(world, commit).backup([{ name: 'notes', data: new Uint8Array(1) }], { marks });
+}
+
 // An app of 0.8 is not supported, but it may still run on a forgotten device, and must not delete the others' backups.
 it.for(releasesSince('0.8'))(
   'a prune by $version removes no device’s last backup and no protected snapshot',
   async ({ commit }) => {
     const world = new World();
+    const marks = [crypto.randomUUID()];
+    await beginWithOldBackup(world, commit, marks);
     const drawer = await world.device('drawer');
     const cancelled = await world.phone({ device: 'cancelled' });
     cancelled.leaveNoRoomForFiles();
@@ -41,11 +49,10 @@ it.for(releasesSince('0.8'))(
     await phone.live(1);
     phone.remove(phone.photos.at(-1)!);
     await phone.live(1);
-    const backups = await world.devices();
+    const backups = (await world.devices()).filter(({ device }) => device !== 'old');
     expect(backups).toHaveLength(5);
 
     const old = oldDeviceIn(world, commit);
-    const marks: string[] = [];
     async function pruneAfter(waitMs: number): Promise<void> {
       world.fleet.advance(waitMs);
       marks.push(crypto.randomUUID());
@@ -66,7 +73,10 @@ it.for(releasesSince('0.8'))(
 
 it('a restore by the last release ignores replaced data, and lets the person choose between two devices', async () => {
   const world = new World();
+  const { id } = await beginWithOldBackup(world);
   const former = await world.device('former');
+  const vault = { checkKey: async () => 'current' as const, earlierKeys: async () => [] };
+  await openHistory({ key: world.key, vault, storage: world.bucket.storage() }).delete({ id });
   const phone = await world.phone({ device: 'phone' });
   phone.say('replaced', 1);
   await phone.restore();

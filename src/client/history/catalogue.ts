@@ -7,7 +7,7 @@ import { mapConcurrently } from './concurrency.ts';
 import { union } from './device-state.ts';
 import { alwaysCached, RECORD, readDocument } from './documents.ts';
 import { type Entry, lineageOf } from './entry.ts';
-import { Epoch, Keyring, keyIdOf, sequenceOf } from './format/epoch.ts';
+import { Epoch, isStopRecord, Keyring, keyIdOf, sequenceOf } from './format/epoch.ts';
 import { Inventory } from './inventory.ts';
 import { identifyKeys, refuseUnknownKey } from './key-check.ts';
 import { Ancestry } from './lineage/ancestry.ts';
@@ -29,7 +29,10 @@ export interface Catalogue {
   readonly mayBeTurnedOff: boolean;
   /** The snapshots, newest first. */
   readonly entries: readonly Entry[];
+  /** The snapshots' records. */
   readonly records: Listing;
+  /** The ids of the authentic records that stop old releases. */
+  readonly stopRecords: readonly string[];
   readonly manifests: Listing;
   /** The names of the authentic floors. A floor is a marker which says that older snapshots were pruned. */
   readonly floors: readonly string[];
@@ -95,7 +98,8 @@ export async function readCurrentCatalogue(session: Session, known?: Inventory):
 async function readOnce(session: Session, known: Inventory | undefined): Promise<Catalogue> {
   const { state, keys: given, trustsCache } = session.setup;
   const { seen } = await state.read();
-  const records = await session.list('snapshots');
+  const allRecords = await session.list('snapshots');
+  const records = new Map([...allRecords].filter(([id]) => !isStopRecord(id)));
   const manifests = await session.list('manifests');
   const [inventory, markers] = await Promise.all([known ?? Inventory.read(session), session.list('floors')]);
   const floorNames = [...markers.keys()];
@@ -154,6 +158,7 @@ async function readOnce(session: Session, known: Inventory | undefined): Promise
     mayBeTurnedOff: markers.has(keys.current.offMarker),
     entries,
     records,
+    stopRecords: [...allRecords.keys()].filter((id) => isStopRecord(id) && keys.isAuthentic(id)),
     manifests,
     floors,
     tombstones,

@@ -5,7 +5,7 @@ import { type Catalogue, chooseEntry, isRecent, readCatalogue, readCurrentCatalo
 import { openCheckProgress } from './check-progress.ts';
 import { mapConcurrently } from './concurrency.ts';
 import type { Entry } from './entry.ts';
-import { type Chunk, ChunkIndex } from './format/chunk-table.ts';
+import { blockIdOf, type Chunk, ChunkIndex } from './format/chunk-table.ts';
 import { chunksOf, type ItemChunk, type Manifest } from './format/manifest.ts';
 import { loosePacks, offersDamage } from './loose-packs.ts';
 import { ManifestReader } from './manifest-reader.ts';
@@ -14,7 +14,7 @@ import { readChunks } from './read-chunks.ts';
 import { isDamage, type Session, unlessDamaged, unlessFailed } from './session.ts';
 import type { Checked, CheckOptions, Damage, FailedItem } from './types.ts';
 
-const placeOf = ({ pack, offset, length }: Chunk): string => `${pack} ${offset} ${length}`;
+const placeOf = (chunk: Chunk): string => `${blockIdOf(chunk)} ${chunk.position}`;
 const claimOf = (chunk: ItemChunk): string => `${placeOf(chunk)} ${chunk.plainBytes} ${chunk.hash}`;
 
 /** Verifies snapshots. It downloads each chunk once, however many snapshots share it. */

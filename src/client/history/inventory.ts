@@ -25,7 +25,7 @@ export class Inventory {
   }
 
   /** Tells whether the listings show the chunk as present and undamaged. */
-  holds({ pack, offset, length }: Place): boolean {
+  holds({ pack, offset, length }: Pick<Place, 'pack' | 'offset' | 'length'>): boolean {
     return offset + length <= (this.packs.get(pack) ?? 0) && !this.damaged.has(pack);
   }
 

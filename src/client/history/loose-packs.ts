@@ -5,11 +5,11 @@
 import { concatBytes } from '#protocol/base';
 import { cacheNameOf } from './cache.ts';
 import type { Catalogue } from './catalogue.ts';
+import { alignDown } from './download-windows.ts';
 import { type Chunk, ChunkTable } from './format/chunk-table.ts';
 import { ObjectCipher } from './format/cipher.ts';
 import { PACK_BYTES, readPackIndex } from './format/pack.ts';
 import { free } from './memory.ts';
-import { alignDown } from './read-chunks.ts';
 import type { Session } from './session.ts';
 import type { ByteRange } from './storage/storage.ts';
 
@@ -74,7 +74,7 @@ export async function offersDamage(
   if (chunks.every(isVerified)) return false;
   const cipher = session.cipher(catalogue.keys.current, 'packs', id);
   const whole = await session.get('packs', id, { offset: 0, length: catalogue.inventory.packs.get(id) ?? 0 });
-  for (const { offset, length } of chunks) {
+  for (const { offset, length } of chunks.filter(({ position }) => position === 0)) {
     const content = whole && (await cipher.open(offset, whole.subarray(offset, offset + length)));
     if (content === undefined) return true;
     free(content);

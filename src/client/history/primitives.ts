@@ -1,5 +1,6 @@
 /** Defines the cryptography and compression for all data of a history, and implements them with web APIs. */
 import { equalBytes, fail, readAtMost, toHex } from '#protocol/base';
+import { decompressZstd as decompressInJavaScript } from './compression/fzstd.ts';
 
 /** Bytes, returned directly or as a promise. */
 type Result = Uint8Array | Promise<Uint8Array>;
@@ -19,6 +20,10 @@ export interface Primitives {
   readonly deflate: (data: Uint8Array) => Result;
   /** Reverses `deflate`. Must not produce more than `bytesMax` bytes. */
   readonly inflate: (data: Uint8Array, bytesMax: number) => Result;
+  /** Makes one frame of Zstandard (RFC 8878). Without this function, backups use `deflate`. */
+  readonly compressZstd?: ((data: Uint8Array) => Result) | undefined;
+  /** Reverses `compressZstd`, for data of this size. By default the SDK does that in JavaScript. */
+  readonly decompressZstd?: ((data: Uint8Array, bytes: number) => Result) | undefined;
 }
 
 export const TAG_BYTES = 16;
@@ -65,6 +70,9 @@ export function webPrimitives(): Primitives {
   };
 }
 
+export const zstdDecoderOf = ({ decompressZstd }: Primitives): NonNullable<Primitives['decompressZstd']> =>
+  decompressZstd ?? decompressInJavaScript;
+
 /**
  * Runs a primitive, and catches its error.
  * @returns undefined if the primitive refuses its input
@@ -82,6 +90,7 @@ const KNOWN = {
   hmac: '853c7403937d8b6239569b184eb7993fc5f751aefcea28f2c863858e2d29c50b',
   encrypted: 'cea7403d4d606b6e074ec5d3baf39d18d0d1c8a799996bf0265b98b5d48ab919',
   deflated: [0x63, 0x60, 0x40, 0x05, 0x00],
+  zstd: [0x28, 0xb5, 0x2f, 0xfd, 0x20, 0x10, 0x83, 0x00, 0x00, 0x00],
 };
 
 /**
@@ -111,6 +120,20 @@ function longTests({ hmac, encrypt, decrypt, deflate, inflate }: Primitives): Te
   };
 }
 
+function zstdTests(primitives: Primitives): Tests {
+  const { compressZstd, decompressZstd } = primitives;
+  const tests: Tests = {};
+  if (decompressZstd !== undefined)
+    tests.decompressZstd = async () =>
+      equalBytes(await decompressZstd(Uint8Array.from(KNOWN.zstd), 16), new Uint8Array(16));
+  if (compressZstd !== undefined)
+    tests.compressZstd = async () => {
+      const data = pattern(LONG.bytes);
+      return equalBytes(await zstdDecoderOf(primitives)(await compressZstd(data), data.length), data);
+    };
+  return tests;
+}
+
 function shortTests({ hmac, encrypt, decrypt, deflate, inflate }: Primitives): Tests {
   const key = new Uint8Array(32);
   const nonce = new Uint8Array(NONCE_BYTES);
@@ -133,6 +156,8 @@ const NEEDS: Record<keyof Primitives, string> = {
   decrypt: 'crypto.subtle',
   deflate: 'CompressionStream',
   inflate: 'DecompressionStream',
+  compressZstd: 'node:zlib',
+  decompressZstd: 'node:zlib',
 };
 
 const checked = new WeakSet<Primitives>();
@@ -143,7 +168,8 @@ const checked = new WeakSet<Primitives>();
  */
 export async function checkPrimitives(primitives: Primitives): Promise<void> {
   if (checked.has(primitives)) return;
-  for (const [name, test] of [shortTests, longTests].flatMap((tests) => Object.entries(tests(primitives)))) {
+  const tests = [shortTests, longTests, zstdTests].flatMap((testsOf) => Object.entries(testsOf(primitives)));
+  for (const [name, test] of tests) {
     const refuse = (cause?: unknown): never =>
       fail(
         'configuration',

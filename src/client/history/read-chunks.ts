@@ -1,93 +1,89 @@
 /** Downloads chunks with few requests and little memory, and verifies each. */
 import { equalBytes } from '#protocol/base';
-import { inBackground, mapConcurrently } from './concurrency.ts';
-import { type ObjectCipher, roundUp } from './format/cipher.ts';
+import { inBackground } from './concurrency.ts';
+import {
+  download,
+  type GetRange,
+  type Span,
+  type WantedChunk,
+  WINDOW_BYTES,
+  type Window,
+  windowsOf,
+} from './download-windows.ts';
 import type { Epoch, Keyring } from './format/epoch.ts';
-import type { ItemChunk } from './format/manifest.ts';
+import { type ItemChunk, SMALL_CHUNK_BYTES } from './format/manifest.ts';
 import { free } from './memory.ts';
-import { unlessRefused } from './primitives.ts';
+import { unlessRefused, zstdDecoderOf } from './primitives.ts';
 import type { Session } from './session.ts';
-import type { ByteRange } from './storage/storage.ts';
 
-/** Downloaded ranges begin and end at multiples of this. (Attack: an exact range reveals a photo's size.) */
-const ALIGNMENT = 16 << 10;
-/** How many bytes are downloaded together, while the previous window is processed. */
-export const WINDOW_BYTES = 2 << 20;
-/**
- * The most chunks in a window. Each chunk has objects that live as long as its window, and so burden the
- * garbage collector.
- */
-const WINDOW_CHUNKS = 256;
-
-export const alignDown = (offset: number): number => offset - (offset % ALIGNMENT);
+/** How many windows are downloaded while one is processed. With two, the link stays busy between requests. */
+const WINDOWS_AHEAD = 2;
 
 export type ReadChunk =
   | { readonly chunk: ItemChunk; readonly content: Uint8Array }
   | { readonly chunk: ItemChunk; readonly content?: undefined; readonly why: string };
 
-/** The byte range of a pack that one request downloads. */
-interface Span {
-  readonly pack: string;
-  readonly start: number;
-  end: number;
-  /** How many of the span's chunks are yet to be decrypted. */
-  unread: number;
-  bytes?: Uint8Array | undefined;
-  cipher?: ObjectCipher;
-}
+type OpenedBlock =
+  | { readonly content: Uint8Array; readonly epoch: Epoch; readonly wasCompressed: boolean }
+  | { readonly content?: undefined; readonly why: string };
 
-interface Window {
-  readonly chunks: readonly ItemChunk[];
-  readonly spans: ReadonlyMap<ItemChunk, Span>;
+interface ReadOptions {
+  /** Checks the hash even where the tag authenticates a chunk. That finds faults of the device that wrote it. */
+  readonly hashesAll?: boolean;
+  readonly get?: GetRange;
 }
 
 /**
- * Downloads and verifies chunks. It yields one result for each, in order, and the caller owns the content.
- * @param hashesAll checks the hash even where the tag authenticates a chunk. That finds faults of the device
- *   that wrote it.
+ * Downloads and verifies chunks. It yields one result for each, in order. The caller may free the content, but must not
+ * change it, because the chunks of a block share their memory.
  */
 export async function* readChunks(
   session: Session,
   keys: Keyring,
-  wanted: Iterator<ItemChunk>,
-  { hashesAll = false, get = (pack: string, range: ByteRange) => session.get('packs', pack, range) } = {},
+  wanted: Iterable<ItemChunk>,
+  { hashesAll = false, get = (pack, range) => session.get('packs', pack, range) }: ReadOptions = {},
 ): AsyncGenerator<ReadChunk> {
-  let window = await download(get, takeWindow(wanted));
-  let opening: Promise<ReadChunk>[] = [];
-  while (window.chunks.length > 0) {
-    const next = inBackground(download(get, takeWindow(wanted)));
-    const { spans } = window;
-    const openAndRelease = async (chunk: ItemChunk): Promise<ReadChunk> => {
-      const span = spans.get(chunk) as Span;
-      const read = await open(session, keys, chunk, span, hashesAll);
-      span.unread -= 1;
-      if (span.unread === 0) session.release(span.bytes);
-      return read;
-    };
+  const windows = windowsOf(wanted);
+  const downloads: Promise<Window>[] = [];
+  function downloadAhead(count: number): void {
+    while (downloads.length < count) {
+      const chunks = windows.next().value;
+      if (chunks === undefined) return;
+      downloads.push(inBackground(download(get, chunks)));
+    }
+  }
+
+  let opening: Promise<ReadChunk[]> | undefined;
+  downloadAhead(1);
+  for (let arrived = 1; downloads.length > 0; arrived += 1) {
+    const window = await (downloads.shift() as Promise<Window>);
+    // Begin with one download at a time, so that a short run on a slow link finishes some.
+    downloadAhead(Math.min(arrived, WINDOWS_AHEAD));
+    const opener = new WindowOpener(session, keys, window, hashesAll);
     for (const group of groupsOf(window.chunks)) {
       // Start decrypting this group before yielding the previous one, so that other threads have work meanwhile.
       const earlier = opening;
-      opening = group.map((chunk) => inBackground(openAndRelease(chunk)));
-      for (const read of earlier) yield read;
+      opening = inBackground(Promise.all(group.map((chunk) => opener.open(chunk))));
+      for (const read of (await earlier) ?? []) yield read;
     }
     // Yield the last group now unless the next window has arrived, because that download may be slow, or fail.
-    const isNextThere = await Promise.race([next, opening[0]]).then(
-      (first) => first && 'spans' in first,
+    const isNextThere = await Promise.race([downloads[0], opening]).then(
+      (first) => first !== undefined && 'spans' in first,
       () => false,
     );
-    if (!isNextThere) for (const read of opening.splice(0)) yield read;
-    window = await next;
+    if (isNextThere) continue;
+    for (const read of (await opening) ?? []) yield read;
+    opening = undefined;
   }
-  for (const read of opening) yield read;
 }
 
 /** Groups the chunks that are opened at once, so that a platform can use several cores. */
-function* groupsOf(chunks: readonly ItemChunk[]): Generator<ItemChunk[]> {
-  let group: ItemChunk[] = [];
+function* groupsOf(chunks: readonly WantedChunk[]): Generator<WantedChunk[]> {
+  let group: WantedChunk[] = [];
   let bytes = 0;
-  for (const chunk of chunks) {
-    group.push(chunk);
-    bytes += chunk.plainBytes;
+  for (const wanted of chunks) {
+    group.push(wanted);
+    bytes += wanted.chunk.plainBytes;
     if (bytes < WINDOW_BYTES / 2) continue;
     yield group;
     group = [];
@@ -96,73 +92,73 @@ function* groupsOf(chunks: readonly ItemChunk[]): Generator<ItemChunk[]> {
   if (group.length > 0) yield group;
 }
 
-function takeWindow(wanted: Iterator<ItemChunk>): ItemChunk[] {
-  const chunks: ItemChunk[] = [];
-  for (let bytes = 0; bytes < WINDOW_BYTES && chunks.length < WINDOW_CHUNKS;) {
-    const step = wanted.next();
-    if (step.done) break;
-    chunks.push(step.value);
-    bytes += step.value.length;
+const damageIn = (pack: string): { readonly why: string } => ({ why: `packs/${pack} is damaged` });
+
+/** Opens the chunks of a downloaded window. It decrypts and decompresses each block once. */
+class WindowOpener {
+  readonly #session: Session;
+  readonly #keys: Keyring;
+  readonly #spans: Window['spans'];
+  readonly #hashesAll: boolean;
+  readonly #joinedBlocks = new Map<ItemChunk, Promise<OpenedBlock>>();
+
+  constructor(session: Session, keys: Keyring, { spans }: Window, hashesAll: boolean) {
+    this.#session = session;
+    this.#keys = keys;
+    this.#spans = spans;
+    this.#hashesAll = hashesAll;
   }
-  return chunks;
-}
 
-async function download(
-  get: (pack: string, range: ByteRange) => Promise<Uint8Array | undefined>,
-  chunks: readonly ItemChunk[],
-): Promise<Window> {
-  const spans = new Map<ItemChunk, Span>();
-  const lastInPack = new Map<string, Span>();
-  for (const chunk of [...chunks].sort((first, other) => first.offset - other.offset)) {
-    const { pack, offset, length } = chunk;
-    const start = alignDown(offset);
-    const last = lastInPack.get(pack);
-    // Merge ranges across a small gap, which costs less than another request.
-    const span =
-      last !== undefined && start <= last.end + ALIGNMENT ? last : { pack, start, end: start, unread: 0 };
-    span.end = Math.max(span.end, roundUp(offset + length, ALIGNMENT));
-    span.unread += 1;
-    lastInPack.set(pack, span);
-    spans.set(chunk, span);
+  async open({ chunk, block }: WantedChunk): Promise<ReadChunk> {
+    const opening = this.#joinedBlocks.get(block) ?? this.#openAndRelease(block);
+    if (block.count > 1) this.#joinedBlocks.set(block, opening);
+    const opened = await opening;
+    if (opened.content === undefined) return { chunk, why: opened.why };
+    const { pack, position, plainBytes } = chunk;
+    const content = opened.content.subarray(position * plainBytes, (position + 1) * plainBytes);
+    // Under the current key the tag is enough: whoever can forge it could also forge the manifest with its hashes.
+    const isAuthenticated = this.#keys.isCurrent(pack) && !opened.wasCompressed && !this.#hashesAll;
+    if (isAuthenticated || (await isContentOf(this.#session, opened.epoch, chunk, content)))
+      return { chunk, content };
+    return { chunk, ...damageIn(pack) };
   }
-  await mapConcurrently([...new Set(spans.values())], async (span) => {
-    span.bytes = await get(span.pack, { offset: span.start, length: span.end - span.start });
-  });
-  return { chunks, spans };
-}
 
-async function open(
-  session: Session,
-  keys: Keyring,
-  chunk: ItemChunk,
-  span: Span,
-  hashesAll: boolean,
-): Promise<ReadChunk> {
-  const { pack, offset, length } = chunk;
-  const epoch = keys.epochOf(pack);
-  if (span.bytes === undefined) return { chunk, why: `packs/${pack} is missing` };
-  if (epoch === undefined) return { chunk, why: `packs/${pack} has an unknown key` };
-  span.cipher ??= session.cipher(epoch, 'packs', pack);
-  const at = offset - span.start;
-  const stored = await span.cipher.open(offset, span.bytes.subarray(at, at + length));
-  // Under the current key the tag is enough: whoever can forge it could also forge the manifest with its
-  // hashes.
-  const isAuthenticated = keys.isCurrent(pack) && stored?.length === chunk.plainBytes;
-  if (isAuthenticated && !hashesAll) return { chunk, content: stored };
-  const content = stored && (await decompress(session, stored, chunk.plainBytes));
-  if (content !== undefined && (await isContentOf(session, epoch, chunk, content))) return { chunk, content };
-  return { chunk, why: `packs/${pack} is damaged` };
-}
+  async #openAndRelease(block: ItemChunk): Promise<OpenedBlock> {
+    const span = this.#spans.get(block) as Span;
+    const opened = await this.#openBlock(block, span);
+    span.unread -= 1;
+    if (span.unread === 0) this.#session.release(span.bytes);
+    return opened;
+  }
 
-async function decompress(
-  session: Session,
-  stored: Uint8Array,
-  plainBytes: number,
-): Promise<Uint8Array | undefined> {
-  if (stored.length >= plainBytes) return stored;
-  const content = await unlessRefused(() => session.setup.primitives.inflate(stored, plainBytes));
-  free(stored);
-  return content;
+  async #openBlock(block: ItemChunk, span: Span): Promise<OpenedBlock> {
+    const { pack, offset, length, count, plainBytes } = block;
+    const epoch = this.#keys.epochOf(pack);
+    if (span.bytes === undefined) return { why: `packs/${pack} is missing` };
+    if (epoch === undefined) return { why: `packs/${pack} has an unknown key` };
+    // Only small chunks share a block. (Attack: a thief's manifest makes each block inflate to 32 MiB.)
+    if (count > 1 && plainBytes !== SMALL_CHUNK_BYTES) return damageIn(pack);
+    span.cipher ??= this.#session.cipher(epoch, 'packs', pack);
+    const at = offset - span.start;
+    const stored = await span.cipher.open(offset, span.bytes.subarray(at, at + length));
+    if (stored === undefined) return damageIn(pack);
+    const contentBytes = count * plainBytes;
+    const wasCompressed = stored.length < contentBytes;
+    const content = wasCompressed ? await this.#decompress(block, stored, contentBytes) : stored;
+    return content?.length === contentBytes ? { content, epoch, wasCompressed } : damageIn(pack);
+  }
+
+  async #decompress(
+    { isZstd }: ItemChunk,
+    stored: Uint8Array,
+    bytes: number,
+  ): Promise<Uint8Array | undefined> {
+    const { primitives } = this.#session.setup;
+    const decompress = isZstd ? zstdDecoderOf(primitives) : primitives.inflate;
+    const content = await unlessRefused(() => decompress(stored, bytes));
+    free(stored);
+    return content;
+  }
 }
 
 /**

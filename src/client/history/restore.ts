@@ -2,15 +2,18 @@
  * Hands the items of a snapshot to the app. Adjacent items share requests, and damage fails only the item
  * that it affects.
  */
-import { assert, fail } from '#protocol/base';
+import { assert, concatBytes, fail } from '#protocol/base';
 import { mapConcurrently } from './concurrency.ts';
+import { WINDOW_BYTES } from './download-windows.ts';
 import type { Keyring } from './format/epoch.ts';
 import { chunkBytesOf, chunksOf, type ItemChunk, type Manifest, type StoredItem } from './format/manifest.ts';
-import { type ReadChunk, readChunks, WINDOW_BYTES } from './read-chunks.ts';
+import { type ReadChunk, readChunks } from './read-chunks.ts';
 import type { Session } from './session.ts';
 import type { FailedItem, ItemInfo } from './types.ts';
 
 const BATCHES_AT_ONCE = 4;
+/** The small chunks of a database reach the app in pieces of up to this size. */
+const PIECE_BYTES = 256 << 10;
 
 /**
  * Receives the content of an item. Iterating the pieces throws if the item is damaged, so keep the content
@@ -44,6 +47,8 @@ export class ItemReader {
     { item, offset }: Wanted,
   ): AsyncGenerator<Uint8Array> {
     const size = chunkBytesOf(item.inPlace);
+    const gathered: Uint8Array[] = [];
+    let isShared = false;
     try {
       for (let at = offset - (offset % size); at < item.bytes; at += size) {
         const { done, value } = await stream.next();
@@ -52,7 +57,14 @@ export class ItemReader {
           this.damage = value.why;
           fail('storage-unfaithful', `${JSON.stringify(item.name)} cannot be restored: ${value.why}`);
         }
-        const piece = value.content.subarray(Math.max(0, offset - at));
+        gathered.push(value.content.subarray(Math.max(0, offset - at)));
+        isShared ||= value.chunk.count > 1;
+        if ((at + size) % PIECE_BYTES !== 0 && at + size < item.bytes) continue;
+        // Copy a chunk that shares its memory with others, because the app may change or transfer its pieces.
+        const piece =
+          isShared || gathered.length > 1 ? concatBytes(...gathered) : (gathered[0] as Uint8Array);
+        gathered.length = 0;
+        isShared = false;
         this.bytes += piece.length;
         session.advance('bytes', piece.length);
         yield piece;

@@ -4,7 +4,7 @@ import type { Key } from '../vault/account.ts';
 import type { TextStorage } from '../vault/device-state/versioned-json.ts';
 import type { CallOptions } from '../vault/results.ts';
 import type { Vault } from '../vault/vault.ts';
-import type { Block, FindChunk } from './format/chunk-table.ts';
+import type { FindChunk, Slice } from './format/chunk-table.ts';
 import type { Primitives } from './primitives.ts';
 import type { HistoryStorage } from './storage/storage.ts';
 
@@ -40,7 +40,7 @@ export interface HistoryOptions {
   readonly retryDelaysMs?: readonly number[];
   /** Replaces the engine's cryptography or compression. */
   readonly primitives?: Partial<Primitives>;
-  /** Gives the time with which snapshots are labelled. Only retention by days depends on it. */
+  /** Gives the time with which snapshots are labelled. Retention by days and the choice of the format depend on it. */
   readonly clock?: () => number;
   /** @internal The caller has checked the key, so backups and prunes ask the vault only after signs of another. */
   readonly isKeyChecked?: boolean;
@@ -90,7 +90,7 @@ export interface Item {
    */
   readonly onlyIfStored?: boolean;
   /** @internal Replaces `data` for an item that knows the hashes of its unchanged chunks. Its errors end the backup. */
-  readonly blocks?: (find: FindChunk) => AsyncIterable<Block>;
+  readonly slices?: (find: FindChunk) => AsyncIterable<Slice>;
 }
 
 /** An item in a snapshot. */

@@ -1,13 +1,13 @@
 /** Decrypts everything in a storage as docs/spec/history.md describes it, without the SDK's readers. */
 import { createDecipheriv, hkdfSync } from 'node:crypto';
-import { inflateRawSync } from 'node:zlib';
+import { inflateRawSync, zstdDecompressSync } from 'node:zlib';
 import type { World } from './world.ts';
 
 const ROW_BYTES = 44;
 
-function inflated(chunk: Buffer): Buffer {
+function inflated(block: Buffer): Buffer {
   try {
-    return inflateRawSync(chunk);
+    return inflateRawSync(block);
   } catch {
     return Buffer.alloc(0);
   }
@@ -26,9 +26,11 @@ function* plaintextsOf(key: string, name: string, object: Uint8Array): Generator
   if (!name.startsWith('packs/')) return yield open(0, object.length);
   const index = open(open(object.length - 20, object.length).readUInt32BE(), object.length - 20);
   for (let row = 0; row < index.readUInt32BE(); row += 1) {
-    const offset = index.readUInt32BE(4 + row * ROW_BYTES + 36);
-    const chunk = open(offset, offset + index.readUInt32BE(4 + row * ROW_BYTES + 40));
-    yield* [chunk, inflated(chunk)];
+    const place = index.subarray(4 + row * ROW_BYTES + 36);
+    if (place[0] !== 0) continue;
+    const offset = place.readUIntBE(1, 3);
+    const block = open(offset, offset + place.readUIntBE(5, 3));
+    yield* [block, place[4]! >= 0x80 ? zstdDecompressSync(block) : inflated(block)];
   }
 }
 

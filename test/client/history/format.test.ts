@@ -40,13 +40,13 @@ it('a history writes exactly the test vectors, in format 2 and with a lineage', 
     if (Buffer.from(data).includes('media/1')) return new Uint8Array(data);
     return data.length === 8192 ? DEFLATED : nodePrimitives.deflate(data);
   };
-  const options = { device: 'phone', clock: () => TIME_MS, primitives: { deflate } };
+  const options = { device: 'phone', clock: () => TIME_MS, primitives: { deflate, compressZstd: undefined } };
   const site = new Site();
   await site.device(options).backup(ITEMS.slice(0, 1), { marks: MARKS.slice(0, 1) });
   site.keys.unshift(NEW_KEY);
   await site.device(options).backup(ITEMS, { marks: MARKS });
   const digests = (objects: Map<string, Uint8Array>) =>
-    [...objects].map(([name, bytes]) => [name, digestOf(bytes)]);
+    [...objects].map(([name, bytes]) => [name, digestOf(bytes)]).sort();
   expect(digests(site.objects)).toEqual(digests(specifiedHistory(KEY, NEW_KEY, 'phone').objects));
 });
 
@@ -107,11 +107,13 @@ it('decodeManifest accepts exactly the item names of the specification, and retu
 });
 
 it.each([
-  ['pack', 44],
-  ['offset', 48],
-  ['length', 52],
-])('decodeManifest refuses a row whose %s is out of range', (_, at) => {
+  ['pack', 44, 0x80],
+  ['position', 48, 1],
+  ['offset', 49, 0x80],
+  ['count of chunks', 52, 32],
+  ['length', 53, 0x80],
+])('decodeManifest refuses a row whose %s is out of range', (_, at, byte) => {
   const manifest = Buffer.from(MANIFEST);
-  manifest.writeUInt32BE(2 ** 31, at);
+  manifest[at] = byte;
   expect(() => decodeManifest(manifest)).toThrow('outside of every pack');
 });

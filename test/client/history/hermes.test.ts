@@ -10,7 +10,7 @@ it.runIf(HAS_HERMES)(
   async () => {
     const primitive = (name: keyof Primitives, ...given: (string | number)[]): string => {
       const decoded = given.map((one) => (typeof one === 'number' ? one : Buffer.from(one, 'base64url')));
-      return Buffer.from(Reflect.apply(primitives[name], undefined, decoded)).toString('base64url');
+      return Buffer.from(Reflect.apply(primitives[name]!, undefined, decoded)).toString('base64url');
     };
     const result = await runOnHermes(join(import.meta.dirname, 'hermes-program.ts'), { primitive });
     expect(result).toEqual({ without: 'configuration', removed: 1, intact: 1, sum: 63_000 });

@@ -11,7 +11,7 @@ import { secretOf } from '../../../src/client/vault/account.ts';
 import { memoryTexts } from '../../../src/client/vault/device-state/versioned-json.ts';
 import { primitives } from '../embedded/native.ts';
 import { Dice, Network } from './network.ts';
-import { contentOf, digestOf, type Given, noise, photo, restored, Site } from './site.ts';
+import { contentOf, digestOf, type Given, isRecordName, noise, photo, restored, Site } from './site.ts';
 
 const RUNS = process.env['HOLDFAST_LONG'] === '1' ? 3000 : 14;
 const STEPS = 9;
@@ -68,7 +68,7 @@ class World {
       put: (name, bytes, call) => {
         if (bytes.length > 0 && this.#names.has(name)) this.#errors.push(new Error('a name was reused'));
         this.#names.add(name);
-        if (name.startsWith('snapshots/')) this.#recorded.push(name.slice('snapshots/'.length));
+        if (isRecordName(name)) this.#recorded.push(name.slice('snapshots/'.length));
         return storage.put(name, bytes, call);
       },
       delete: async (name, call) => {

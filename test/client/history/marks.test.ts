@@ -191,7 +191,7 @@ describe('overlapping or repeated backups', () => {
     for (const _ of [1, 2, 3]) await new Phone().backUp();
     abort.abort();
     await expect(aborted).rejects.toMatchObject({ code: 'aborted' });
-    expect(site.names('snapshots/')).toHaveLength(1);
+    expect(site.records()).toHaveLength(1);
     slow.resolve(database(2).data);
     await Promise.all([first, last]);
     expect(await site.restored()).toEqual(contentOf([database(3), ...PHOTOS]));

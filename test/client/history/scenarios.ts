@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import type { BackupOptions, HistoryStorage, Item } from '../../../src/client/history.ts';
 import { memoryTexts } from '../../../src/client/vault/device-state/versioned-json.ts';
 import { fail } from '../../../src/protocol/base/errors.ts';
-import { digestOf, type Given, noise, type Site } from './site.ts';
+import { digestOf, type Given, isRecordName, noise, type Site } from './site.ts';
 
 export const killed = () => Promise.reject(new Error('interrupted'));
 
@@ -27,7 +27,7 @@ export async function isKept(site: Site, { data }: Given): Promise<boolean> {
 export function interruptibleDevice(site: Site, recordArrives = true, state = memoryTexts()) {
   let interrupted: AbortController | undefined;
   const put: typeof site.storage.put = async (name, bytes, call) => {
-    const isInterrupted = interrupted !== undefined && name.startsWith('snapshots/');
+    const isInterrupted = interrupted !== undefined && isRecordName(name);
     if (recordArrives || !isInterrupted) await site.storage.put(name, bytes, call);
     if (!isInterrupted) return;
     interrupted?.abort();

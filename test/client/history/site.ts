@@ -29,6 +29,9 @@ export const noise = (seed: number | string, bytes: number): Buffer =>
     Buffer.alloc(bytes),
   );
 
+/** Tells whether an object is a snapshot's record. A stop record has the sequence number 0. */
+export const isRecordName = (name: string): boolean => /^snapshots\/\w{16}-(?!0{8})/.test(name);
+
 export type Given = Item & { readonly data: Uint8Array };
 
 export const photo = (seed: number, bytes = 100_000): Given => ({
@@ -147,6 +150,11 @@ export class Site {
 
   names(prefix: string): string[] {
     return [...this.objects.keys()].filter((name) => name.startsWith(prefix));
+  }
+
+  /** The names of the snapshots' records, without the stop records. */
+  records(): string[] {
+    return this.names('snapshots/').filter(isRecordName);
   }
 
   bytes(prefix = ''): number {

@@ -35,8 +35,8 @@ class EpochWriter {
     return hmac(this.derive('hash', 32), data);
   }
 
-  id(randomByte: number): string {
-    const stem = `${this.derive('key id', 8).toString('hex')}-00000001-${Buffer.alloc(12, randomByte).toString('hex')}`;
+  id(randomByte: number, sequence = 1): string {
+    const stem = `${this.derive('key id', 8).toString('hex')}-${int(4, sequence).toString('hex')}-${Buffer.alloc(12, randomByte).toString('hex')}`;
     return `${stem}-${this.derive(`id ${stem}`, 8).toString('hex')}`;
   }
 
@@ -84,6 +84,10 @@ class EpochWriter {
     );
   }
 
+  putStopRecord(id: string | undefined): void {
+    if (id !== undefined) this.put(`snapshots/${id}`, [join('{"version":2}')], 1024, 0, 0x20);
+  }
+
   /**
    * Stores a snapshot's manifest and record.
    * @param partsPack the id of the pack for the manifest's only part. Without it, the manifest is in format 1.
@@ -126,7 +130,15 @@ export function specifiedHistory(oldKey: string, newKey: string, device?: string
   const lineage = (...continues: string[]): string[] => {
     if (device === undefined) return [];
     const marks = MARKS.slice(0, continues.length + 1);
-    const text = JSON.stringify({ device, continues, isDefault: true, rivals: [], marks, held: [] });
+    const text = JSON.stringify({
+      device,
+      continues,
+      isDefault: true,
+      rivals: [],
+      marks,
+      held: [],
+      oldReleaseMs: 0,
+    });
     return [int(32, 0), ...text.match(/.{1,32}/g)!.map((word) => join(word.padEnd(32)))].map((word) =>
       word.toString('hex'),
     );
@@ -136,12 +148,14 @@ export function specifiedHistory(oldKey: string, newKey: string, device?: string
   const idsOf = (epoch: EpochWriter) => ({
     pack: epoch.id(++ids),
     parts: device && epoch.id(++ids),
+    stop: device && epoch.id(++ids, 0),
     snapshot: epoch.id(++ids),
   });
   const [one, two] = [idsOf(old), idsOf(next)];
   const photoRow = old.row(PHOTO, 0, 0);
   const photo = item('media/1', 'v1', 0, PHOTO.length);
   old.putPack(one.pack, [PHOTO], [photoRow]);
+  old.putStopRecord(one.stop);
   const first = old.putSnapshot(
     one.snapshot,
     [[photoRow], [one.pack], [photo]],
@@ -159,6 +173,7 @@ export function specifiedHistory(oldKey: string, newKey: string, device?: string
     next.row(tail, pack, DEFLATED.length + 16),
   ];
   next.putPack(two.pack, [DEFLATED, tail], rowsIn(0));
+  next.putStopRecord(two.stop);
   next.putSnapshot(
     two.snapshot,
     [

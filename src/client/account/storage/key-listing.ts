@@ -1,5 +1,5 @@
 /** Interprets one listing of the storage. Only a key can tell which of the names are authentic. Pure. */
-import { ID_LENGTH, isObjectId, keyIdOf } from '../../history/format/epoch.ts';
+import { ID_LENGTH, isObjectId, isStopRecord, keyIdOf } from '../../history/format/epoch.ts';
 import {
   epochOf,
   isAuthentic,
@@ -40,7 +40,7 @@ export class KeyListing {
         .map((name) => name.slice(prefix.length, prefix.length + ID_LENGTH))
         .filter(isObjectId);
     this.objects = [...new Set(names)].sort().flatMap((name) => parseName(name) ?? []);
-    this.#snapshots = idsIn('snapshots/');
+    this.#snapshots = idsIn('snapshots/').filter((id) => !isStopRecord(id));
     this.#floors = idsIn('floors/');
   }
 

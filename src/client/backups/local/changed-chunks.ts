@@ -8,7 +8,7 @@ import { concatBytes, equalBytes, fail, HoldfastError } from '#protocol/base';
 import type { FileSystem, ReadDatabase } from '../../history/files/file-system.ts';
 import { parentOf } from '../../history/files/restore-files.ts';
 import { requireRoomForCopy } from '../../history/files/room.ts';
-import type { Block, Chunk, FindChunk } from '../../history/format/chunk-table.ts';
+import type { Chunk, FindChunk, Slice } from '../../history/format/chunk-table.ts';
 import { chunkBytesOf, chunksOf, type Manifest } from '../../history/format/manifest.ts';
 import { piecesOfSize, splitInto, streamOf } from '../../history/source.ts';
 import type { Item } from '../../history/types.ts';
@@ -18,7 +18,7 @@ import { readingWithoutGaps } from './page-gaps.ts';
 import { readBytes } from './text-files.ts';
 
 const CHUNK_BYTES = chunkBytesOf(true);
-const BLOCK_CHUNKS = 128;
+const SLICE_CHUNKS = 128;
 const DIGEST_BYTES = 32;
 /** A row of the list is a digest, and then a hash. */
 const ROW_BYTES = 2 * DIGEST_BYTES;
@@ -81,12 +81,12 @@ export class ChangedChunks {
       size: this.#bytes,
       inPlace: true,
       data: () => this.content(),
-      blocks: (find) => this.#blocks(find),
+      slices: (find) => this.#slices(find),
     };
   }
 
   async *content(): AsyncGenerator<Uint8Array> {
-    for await (const { chunks } of this.#blocks(() => undefined)) yield* chunks as Uint8Array[];
+    for await (const { chunks } of this.#slices(() => undefined)) yield* chunks as Uint8Array[];
   }
 
   /** Saves the list for the next backup. @param manifest the manifest of a snapshot that was made from this copy */
@@ -96,7 +96,7 @@ export class ChangedChunks {
     const list = this.#list.slice();
     let row = 0;
     for (const { hash } of item ? chunksOf(manifest, item) : []) {
-      if (row % BLOCK_CHUNKS === 0) await this.#files.yieldToEventLoop();
+      if (row % SLICE_CHUNKS === 0) await this.#files.yieldToEventLoop();
       hashIn(list, row++).set(hash);
     }
     try {
@@ -108,13 +108,13 @@ export class ChangedChunks {
   }
 
   async *#changes(): AsyncGenerator<Uint8Array> {
-    const buffer = new Uint8Array(BLOCK_CHUNKS * CHUNK_BYTES);
-    for (let first = 0; first < this.#isCopied.length; first += BLOCK_CHUNKS) {
+    const buffer = new Uint8Array(SLICE_CHUNKS * CHUNK_BYTES);
+    for (let first = 0; first < this.#isCopied.length; first += SLICE_CHUNKS) {
       await this.#files.yieldToEventLoop();
       throwIfAborted(this.#signal);
       const offset = first * CHUNK_BYTES;
-      const block = this.#read(this.#database.path, offset, buffer.subarray(0, this.#bytes - offset));
-      const changed = piecesOfSize(block, CHUNK_BYTES).filter((chunk, at) =>
+      const slice = this.#read(this.#database.path, offset, buffer.subarray(0, this.#bytes - offset));
+      const changed = piecesOfSize(slice, CHUNK_BYTES).filter((chunk, at) =>
         this.#noteChange(first + at, chunk),
       );
       if (changed.length === 0) continue;
@@ -135,12 +135,12 @@ export class ChangedChunks {
     return true;
   }
 
-  async *#blocks(find: FindChunk): AsyncGenerator<Block> {
+  async *#slices(find: FindChunk): AsyncGenerator<Slice> {
     const copied = this.#copiedChunks();
     try {
-      for (let first = 0; first < this.#isCopied.length; first += BLOCK_CHUNKS) {
+      for (let first = 0; first < this.#isCopied.length; first += SLICE_CHUNKS) {
         await this.#files.yieldToEventLoop();
-        const end = Math.min(first + BLOCK_CHUNKS, this.#isCopied.length);
+        const end = Math.min(first + SLICE_CHUNKS, this.#isCopied.length);
         const chunks: (Uint8Array | Chunk)[] = [];
         for (let row = first; row < end; row += 1)
           chunks.push(
@@ -155,11 +155,11 @@ export class ChangedChunks {
     }
   }
 
-  /** Reads the copy's file. Each block gets a new buffer, so a chunk stays valid while the next ones are read. */
+  /** Reads the copy's file. Each slice gets a new buffer, so a chunk stays valid while the next ones are read. */
   async *#copiedChunks(): AsyncGenerator<Uint8Array, undefined> {
-    const buffer = new Uint8Array(BLOCK_CHUNKS * CHUNK_BYTES);
-    for await (const block of splitInto(buffer, this.#files.read(this.#database.copy), this.#signal))
-      yield* piecesOfSize(block.slice(), CHUNK_BYTES);
+    const buffer = new Uint8Array(SLICE_CHUNKS * CHUNK_BYTES);
+    for await (const slice of splitInto(buffer, this.#files.read(this.#database.copy), this.#signal))
+      yield* piecesOfSize(slice.slice(), CHUNK_BYTES);
   }
 
   #checked(row: number, chunk: Uint8Array | undefined): Uint8Array {

@@ -9,13 +9,36 @@ export const ROW_BYTES = HASH_BYTES + 12;
 const PAGE_ROWS = 1024;
 const PAGE_BYTES = PAGE_ROWS * ROW_BYTES;
 
-/** Where a chunk is stored. */
+/** The most chunks in a block. */
+export const BLOCK_CHUNKS_MAX = 32;
+/** A row's offset and length have 24 bits each. The byte above each says how the chunk lies in its block. */
+const LOW_BITS = 0xff_ffff;
+const ZSTD_BIT = 0x80;
+
+/** Where a chunk is stored. A block is the unit of compression and encryption, and has one or more chunks. */
 export interface Place {
   readonly pack: string;
+  /** Where the block begins in the pack. */
   readonly offset: number;
-  /** The stored length, including the tag. */
+  /** The block's stored length, including the tag. */
   readonly length: number;
+  /** How many chunks the block has. They all have the same size. */
+  readonly count: number;
+  /** Which of them this is, from 0. */
+  readonly position: number;
+  /** Whether the block is compressed with Zstandard. Otherwise it has DEFLATE, if it is shorter than its content. */
+  readonly isZstd: boolean;
 }
+
+/** Tells whether a chunk is stored in a way that releases before 0.10 cannot read. */
+export const needsBlockFormat = ({ count, isZstd }: Place): boolean => count > 1 || isZstd;
+
+/** Returns a string that is the same for the chunks of one block. */
+export const blockIdOf = ({ pack, offset, length, count, isZstd }: Place): string =>
+  `${pack} ${offset} ${length} ${count} ${isZstd}`;
+
+/** Returns a chunk's share of its block's stored length. */
+export const storedBytesOf = ({ length, count }: Place): number => length / count;
 
 export interface Chunk extends Place {
   /** The keyed hash of the chunk's content, under the epoch of its pack. */
@@ -25,7 +48,7 @@ export interface Chunk extends Place {
 export type FindChunk = (hash: Uint8Array) => Chunk | undefined;
 
 /** Consecutive chunks of an item. Each is given by its content, or by its place in the storage. */
-export interface Block {
+export interface Slice {
   readonly chunks: readonly (Uint8Array | Chunk)[];
   /** The size of their content. */
   readonly bytes: number;
@@ -57,8 +80,9 @@ export class ChunkTable {
 
   get(row: number): Chunk {
     const { buffer, byteOffset } = this.#pageOf(row);
-    const { pack, offset, length } = this.placeOf(row);
-    return { hash: new Uint8Array(buffer, byteOffset + startOf(row), HASH_BYTES), pack, offset, length };
+    const { pack, offset, length, count, position, isZstd } = this.placeOf(row);
+    const hash = new Uint8Array(buffer, byteOffset + startOf(row), HASH_BYTES);
+    return { hash, pack, offset, length, count, position, isZstd };
   }
 
   /**
@@ -68,10 +92,14 @@ export class ChunkTable {
   placeOf(row: number): Place {
     const page = this.#pageOf(row);
     const at = startOf(row) + HASH_BYTES;
+    const layout = page.getUint8(at + 8);
     return {
       pack: this.packs[page.getUint32(at)] ?? '',
-      offset: page.getUint32(at + 4),
-      length: page.getUint32(at + 8),
+      offset: page.getUint32(at + 4) & LOW_BITS,
+      length: page.getUint32(at + 8) & LOW_BITS,
+      count: (layout & ~ZSTD_BIT) + 1,
+      position: page.getUint8(at + 4),
+      isZstd: layout >= ZSTD_BIT,
     };
   }
 
@@ -86,14 +114,16 @@ export class ChunkTable {
    * Appends a chunk.
    * @returns its row
    */
-  add({ hash, pack, offset, length }: Chunk): number {
+  add({ hash, pack, offset, length, count, position, isZstd }: Chunk): number {
     const start = startOf(this.length);
     if (start === 0) this.#pages.push(new DataView(new ArrayBuffer(PAGE_BYTES)));
     const page = this.#pageOf(this.length);
     for (let at = 0; at < HASH_BYTES; at += 1) page.setUint8(start + at, hash[at] as number);
     page.setUint32(start + HASH_BYTES, this.#packNumbers.get(pack) ?? this.#addPack(pack));
     page.setUint32(start + HASH_BYTES + 4, offset);
+    page.setUint8(start + HASH_BYTES + 4, position);
     page.setUint32(start + HASH_BYTES + 8, length);
+    page.setUint8(start + HASH_BYTES + 8, (isZstd ? ZSTD_BIT : 0) + count - 1);
     return this.length++;
   }
 
@@ -115,8 +145,8 @@ export class ChunkTable {
   bytesByPack(): Map<string, number> {
     const bytes = new Map<string, number>();
     for (let row = 0; row < this.length; row += 1) {
-      const { pack, length } = this.placeOf(row);
-      bytes.set(pack, (bytes.get(pack) ?? 0) + length + ROW_BYTES);
+      const place = this.placeOf(row);
+      bytes.set(place.pack, (bytes.get(place.pack) ?? 0) + storedBytesOf(place) + ROW_BYTES);
     }
     return bytes;
   }

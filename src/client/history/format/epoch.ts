@@ -14,6 +14,10 @@ export const isObjectId = (text: string): boolean => ID.test(text);
 export const keyIdOf = (id: string): string => id.slice(0, 16);
 export const sequenceOf = (id: string): number => Number.parseInt(id.slice(17, 25), 16);
 
+/** The sequence number of a record that stops old releases. No snapshot has it. */
+export const STOP_SEQUENCE = 0;
+export const isStopRecord = (id: string): boolean => sequenceOf(id) === STOP_SEQUENCE;
+
 export const firstRandomByteOf = (id: string): number => Number.parseInt(id.slice(26, 28), 16);
 
 /** Returns a digest that identifies a set of ids. */

@@ -6,7 +6,7 @@ import { fail, fromUtf8, isWellFormed, utf8 } from '#protocol/base';
 import { Reader, u8, u16, u32, u64 } from '#protocol/fields';
 import { TAG_BYTES } from '../primitives.ts';
 import type { ItemInfo } from '../types.ts';
-import { type Chunk, ChunkTable, type Place, ROW_BYTES, viewOf } from './chunk-table.ts';
+import { BLOCK_CHUNKS_MAX, type Chunk, ChunkTable, type Place, ROW_BYTES, viewOf } from './chunk-table.ts';
 import { paddedSize } from './cipher.ts';
 import { ID_LENGTH, isObjectId } from './epoch.ts';
 import { PACK_BYTES } from './pack.ts';
@@ -27,7 +27,7 @@ const SECTION = { fingerprints: 1, dates: 2, emptyFolders: 3 };
  * The chunk size of databases: two SQLite pages. With one page, the manifest would grow by about as much as
  * the packs shrink.
  */
-const SMALL_CHUNK_BYTES = 8192;
+export const SMALL_CHUNK_BYTES = 8192;
 export const LARGE_CHUNK_BYTES = 1 << 20;
 
 export interface StoredItem extends ItemInfo {
@@ -62,8 +62,9 @@ export function sizeOf({ items }: Manifest): { readonly items: number; readonly 
 export function* chunksOf({ chunks }: Manifest, item: StoredItem, from = 0): Generator<ItemChunk> {
   const size = chunkBytesOf(item.inPlace);
   for (let at = Math.floor(from / size); at * size < item.bytes; at += 1) {
-    const { hash, pack, offset, length } = chunks.get(item.firstRow + at);
-    yield { hash, pack, offset, length, plainBytes: Math.min(size, item.bytes - at * size) };
+    const { hash, pack, offset, length, count, position, isZstd } = chunks.get(item.firstRow + at);
+    const plainBytes = Math.min(size, item.bytes - at * size);
+    yield { hash, pack, offset, length, count, position, isZstd, plainBytes };
   }
 }
 
@@ -265,8 +266,10 @@ function readFolders(reader: Reader): string[] {
   });
 }
 
-const isInPack = ({ pack, offset, length }: Place): boolean =>
-  pack !== '' && length > TAG_BYTES && offset + length <= PACK_BYTES;
+function isInPack({ pack, offset, length, count, position }: Place): boolean {
+  const isInBlock = position < count && count <= BLOCK_CHUNKS_MAX;
+  return isInBlock && pack !== '' && length > TAG_BYTES && offset + length <= PACK_BYTES;
+}
 
 const readText = (reader: Reader): string | undefined => fromUtf8(reader.take(u8.read(reader))) || undefined;
 

@@ -1,5 +1,5 @@
 /**
- * Builds and reads packs. A pack has encrypted chunks, their padded index, and the offset of that index
+ * Builds and reads packs. A pack has encrypted blocks, the padded index of their chunks, and the offset of that index
  * (docs/spec/history.md).
  */
 import { assert, concatBytes } from '#protocol/base';
@@ -17,6 +17,15 @@ const TRAILER_BYTES = 4 + TAG_BYTES;
 
 const overheadOf = (chunks: number): number => COUNT_BYTES + chunks * ROW_BYTES + TAG_BYTES + TRAILER_BYTES;
 
+/** A block before its encryption. */
+export interface Block {
+  /** The hashes of its chunks. */
+  readonly hashes: readonly Uint8Array[];
+  /** Their content, which may be compressed. */
+  readonly bytes: Uint8Array;
+  readonly isZstd: boolean;
+}
+
 export class PackBuilder {
   readonly id: string;
   readonly #cipher: ObjectCipher;
@@ -31,28 +40,33 @@ export class PackBuilder {
     this.#buffer = buffer;
   }
 
-  hasRoomFor(content: Uint8Array, bytesMax: number): boolean {
-    return (
-      this.#length + content.length + TAG_BYTES + overheadOf(this.#chunks.length + 1) <=
-      Math.min(bytesMax, PACK_BYTES)
-    );
+  hasRoomFor({ hashes, bytes }: Block, bytesMax: number): boolean {
+    const overhead = overheadOf(this.#chunks.length + hashes.length);
+    return this.#length + bytes.length + TAG_BYTES + overhead <= Math.min(bytesMax, PACK_BYTES);
   }
 
-  async add(hash: Uint8Array, content: Uint8Array): Promise<Chunk> {
-    const chunk = { hash, pack: this.id, offset: this.#length, length: content.length + TAG_BYTES };
-    await this.#append(content);
-    this.#chunks.add(chunk);
-    return chunk;
+  /** @returns the block's chunks */
+  async add({ hashes, bytes, isZstd }: Block): Promise<Chunk[]> {
+    const offset = this.#length;
+    const length = bytes.length + TAG_BYTES;
+    await this.#append(bytes);
+    return hashes.map((hash, position) => {
+      const chunk = { hash, pack: this.id, offset, length, count: hashes.length, position, isZstd };
+      this.#chunks.add(chunk);
+      return chunk;
+    });
   }
 
-  /** Re-encrypts all chunks into another, empty pack, at the same offsets. */
+  /** Re-encrypts all blocks into another, empty pack, at the same offsets. */
   async copyTo(other: PackBuilder): Promise<PackBuilder> {
-    for (let row = 0; row < this.#chunks.length; row += 1) {
-      const { hash, offset, length } = this.#chunks.get(row);
-      const content = await this.#cipher.open(offset, this.#buffer.subarray(offset, offset + length));
-      assert(content !== undefined, 'a pack in memory opens');
-      await other.add(hash, content);
-      free(content);
+    for (let row = 0; row < this.#chunks.length;) {
+      const { offset, length, count, isZstd } = this.#chunks.placeOf(row);
+      const hashes = Array.from({ length: count }, (_, position) => this.#chunks.get(row + position).hash);
+      const bytes = await this.#cipher.open(offset, this.#buffer.subarray(offset, offset + length));
+      assert(bytes !== undefined, 'a pack in memory opens');
+      await other.add({ hashes, bytes, isZstd });
+      free(bytes);
+      row += count;
     }
     return other;
   }
@@ -80,11 +94,11 @@ export class PackBuilder {
 }
 
 /**
- * Reads the trailer of a pack of this size, which says where its chunks end and its index begins.
+ * Reads the trailer of a pack of this size, which says where its blocks end and its index begins.
  * @param readFrom gives the pack from an offset to its end
  * @returns undefined if the trailer is damaged
  */
-export async function readEndOfChunks(
+export async function readEndOfBlocks(
   bytes: number,
   cipher: ObjectCipher,
   readFrom: (offset: number) => Promise<Uint8Array>,
@@ -107,7 +121,7 @@ export async function readPackIndex(
   readFrom: (offset: number) => Promise<Uint8Array>,
 ): Promise<ChunkTable | undefined> {
   const trailerAt = bytes - TRAILER_BYTES;
-  const indexAt = await readEndOfChunks(bytes, cipher, readFrom);
+  const indexAt = await readEndOfBlocks(bytes, cipher, readFrom);
   if (indexAt === undefined) return undefined;
   const index = await cipher.open(indexAt, (await readFrom(indexAt)).subarray(0, trailerAt - indexAt));
   if (index === undefined || index.length < COUNT_BYTES) return undefined;

@@ -3,7 +3,7 @@
  * (docs/spec/history.md).
  */
 import { fail } from '#protocol/base';
-import { ChunkTable } from './chunk-table.ts';
+import { ChunkTable, needsBlockFormat } from './chunk-table.ts';
 import {
   chunkBytesOf,
   decodeManifest,
@@ -41,6 +41,9 @@ export function decodeRoot(encoded: Uint8Array): Root {
   const root = decodeManifest(encoded.subarray(MARK.length));
   const sizes = [...root.items.values()].map(({ bytes }) => bytes);
   if (sizes.includes(0)) fail('malformed', 'a part is empty');
+  // (Attack: a thief's part keeps the JavaScript decoder of Zstandard busy, in each backup of a phone.)
+  if (!root.chunks.every((chunk) => !needsBlockFormat(chunk)))
+    fail('malformed', 'a part is no single DEFLATE chunk');
   checkPartsSize(sizes.reduce((sum, bytes) => sum + bytes, 0));
   return { ...root, hasParts: true };
 }

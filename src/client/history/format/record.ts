@@ -95,6 +95,8 @@ export interface Lineage {
   readonly damage?: number;
   /** How many files and folders of the device a partial backup has skipped. */
   readonly skippedFiles?: number;
+  /** When a release before 0.10 last made a backup in this storage, or 0. The records of those releases lack it. */
+  readonly oldReleaseMs?: number;
   /**
    * A digest of the manifests under unknown keys, and the last pack that they can name (empty if there is
    * none).
@@ -142,6 +144,7 @@ const lineageSchema: v.Schema<Lineage> = v.object({
   isCorrupt: v.exactOptional(v.boolean()),
   damage: v.exactOptional(v.int(0)),
   skippedFiles: v.exactOptional(v.int(0)),
+  oldReleaseMs: v.exactOptional(v.int(0, LAST_DATE_MS)),
   shared: v.exactOptional(v.object({ manifests: v.string(), lastPack: v.string() })),
 });
 
@@ -160,11 +163,11 @@ const schema: v.Schema<SnapshotRecord> = v.strictObject({
  */
 function asDigests(lineage: object): Id[] {
   const text = utf8(JSON.stringify(lineage));
-  const padded = utf8(' '.repeat(roundUp(text.length, WORD_BYTES)));
-  padded.set(text);
+  const filled = utf8(' '.repeat(roundUp(text.length, WORD_BYTES)));
+  filled.set(text);
   const words = [NO_ID];
-  for (let at = 0; at < padded.length; at += WORD_BYTES)
-    words.push(idFromBytes(padded.subarray(at, at + WORD_BYTES)));
+  for (let at = 0; at < filled.length; at += WORD_BYTES)
+    words.push(idFromBytes(filled.subarray(at, at + WORD_BYTES)));
   return words;
 }
 
@@ -179,8 +182,20 @@ export function encodeRecord({ lineage, ...record }: Required<SnapshotRecord>): 
     timeMs: clampTime(record.timeMs),
     accepted: [...record.accepted, ...asDigests({ device, continues, isDefault: true, ...rest })],
   });
-  return utf8(text.padEnd(paddedSize(text.length + TAG_BYTES, PADDING_STEP) - TAG_BYTES));
+  return padded(text);
 }
+
+/**
+ * Encodes a stop record, which belongs to no snapshot. Releases before 0.10 cannot read the block format. They find
+ * the later version here, change nothing, and ask for an update.
+ *
+ * The snapshots' own records keep version 1. Once an old release has rotated the key, it takes a record with a later
+ * version for damage, and its prune would delete that snapshot.
+ */
+export const encodeStopRecord = (): Uint8Array => padded(JSON.stringify({ version: 2 }));
+
+const padded = (text: string): Uint8Array =>
+  utf8(text.padEnd(paddedSize(text.length + TAG_BYTES, PADDING_STEP) - TAG_BYTES));
 
 /**
  * Decodes a record, and extracts its lineage from `accepted`.

@@ -223,6 +223,10 @@ export class Collector {
       markers.filter((name) => floor !== undefined && keys.isBefore(subjectOf(name), floor)),
     );
 
+    const isEmptied = entries.every(({ id }) => this.#removed.has(id));
+    const unneeded = catalogue.stopRecords.filter((id) => isEmptied || !keys.isCurrent(id));
+    await deleteAll(session, 'snapshots', unneeded);
+
     const isRemoved = ({ snapshot }: Pin): boolean => this.#removed.has(snapshot);
     const active = activePins(catalogue, PIN_DAYS, session.setup.clock());
     const ended = catalogue.pins.filter((pin) => isRemoved(pin) || !active.includes(pin));

@@ -1,7 +1,7 @@
 /** Implements `prune`, `delete`, `deleteHistory` and `usage` of a history. */
 import { fail } from '#protocol/base';
 import { type Catalogue, chooseEntry, readCatalogue, readCurrentCatalogue } from '../catalogue.ts';
-import { isObjectId, keyIdOf } from '../format/epoch.ts';
+import { isObjectId, isStopRecord, keyIdOf } from '../format/epoch.ts';
 import { checkKeyForPrune, requireConfirmedKey } from '../key-check.ts';
 import type { Folder, Listing, Session } from '../session.ts';
 import { FOLDERS } from '../storage/storage.ts';
@@ -94,7 +94,7 @@ export async function deleteHistory(session: Session, keyId: string | readonly s
     });
   for (const folder of FOLDERS) await deleteAll(session, folder, namesIn(folder));
   return {
-    removed: namesIn('snapshots'),
+    removed: namesIn('snapshots').filter((id) => !isStopRecord(id)),
     freedBytes: freedOf(session, catalogue, namesIn('packs')),
     blockedBy: [],
   };
@@ -111,7 +111,7 @@ export async function usage(session: Session): Promise<Usage> {
       if (keys.epochOf(name)) continue;
       const other = others.get(keyIdOf(name)) ?? { keyId: keyIdOf(name), bytes: 0, snapshots: 0 };
       other.bytes += bytes;
-      if (folder === 'snapshots') other.snapshots += 1;
+      if (folder === 'snapshots' && !isStopRecord(name)) other.snapshots += 1;
       others.set(other.keyId, other);
     }
   return { keyId, bytes: total, others: [...others.values()] };

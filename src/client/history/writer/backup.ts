@@ -86,7 +86,7 @@ async function run(
     const checkpoints = new Checkpoints(session, atStart);
     const found = await findReusable(session, atStart, lastTry ?? (await checkpoints.load()), rules, policy);
     const reusable = repack ? withoutPacks(found) : found;
-    const { descent } = reusable;
+    const { descent, usesBlockFormat, sweep } = reusable;
     if (policy && reusable.base && lacksPacks(atStart, reusable.base)) policy.onMissingPacks();
     const { size } = items;
     if ([...items.values()].some(({ mayBeFolder }) => mayBeFolder))
@@ -99,9 +99,8 @@ async function run(
       const uploaded = await upload.run(items, checkpoints, skipUnreadable, policy);
       lastTry = uploaded.manifest;
       const checkDue = await isCheckDue(session, atStart, uploaded.manifest);
-      const published = await session.withRetries(() =>
-        publish(session, { ...uploaded, atStart, descent, repack, sweptDays: reusable.sweep?.nextDay }),
-      );
+      const draft = { ...uploaded, atStart, descent, usesBlockFormat, repack, sweptDays: sweep?.nextDay };
+      const published = await session.withRetries(() => publish(session, draft));
       if (published === undefined) continue;
       await checkpoints.discard();
       await sweepCache(

@@ -1,8 +1,9 @@
-/** Compresses the chunks that would shrink. */
+/** Compresses the blocks that would shrink. */
+import type { Block } from '../format/pack.ts';
 import { free } from '../memory.ts';
 import type { Primitives } from '../primitives.ts';
 
-/** The sample is up to this many runs of bytes, spread evenly over the chunk. */
+/** The sample is up to this many runs of bytes, spread evenly over the block. */
 const RUNS = 32;
 const RUN_BYTES = 32;
 /**
@@ -16,7 +17,7 @@ const counts = new Uint16Array(256);
 /** Recognises photos, videos and encrypted data by a sample, in a small fraction of the time of DEFLATE. */
 export function looksRandom(content: Uint8Array): boolean {
   const runs = Math.min(RUNS, Math.floor(content.length / RUN_BYTES));
-  // Treat a very short chunk as random, because it is not worth compressing.
+  // Treat a very short block as random, because it is not worth compressing.
   if (runs < 2) return true;
   const expected = (runs * RUN_BYTES * (runs * RUN_BYTES - 1)) / 2 / counts.length;
   const equalPairsMax = expected + DEVIATIONS_MAX * Math.sqrt(expected);
@@ -30,16 +31,23 @@ export function looksRandom(content: Uint8Array): boolean {
       equalPairs += earlier;
       counts[byte] = earlier + 1;
     }
-    // Stop early, because a database has many chunks, and a phone runs this loop without a JIT.
+    // Stop early, because a database has many blocks, and a phone runs this loop without a JIT.
     if (equalPairs > equalPairsMax) return false;
   }
   return true;
 }
 
-/** @returns the content itself if it would not shrink */
-export async function compressIfSmaller({ deflate }: Primitives, content: Uint8Array): Promise<Uint8Array> {
-  const compressed = await deflate(content);
-  if (compressed.length < content.length) return compressed;
-  free(compressed);
-  return content;
+/**
+ * Compresses a block with Zstandard if the primitives have it, and otherwise with DEFLATE.
+ * @returns the block itself if it would not shrink
+ */
+export async function compressIfSmaller(
+  { deflate, compressZstd }: Pick<Primitives, 'deflate' | 'compressZstd'>,
+  block: Block,
+): Promise<Block> {
+  const bytes = await (compressZstd ?? deflate)(block.bytes);
+  if (bytes.length < block.bytes.length)
+    return { hashes: block.hashes, bytes, isZstd: compressZstd !== undefined };
+  free(bytes);
+  return block;
 }

@@ -2,7 +2,7 @@
 import { fail, HoldfastError, isBytes } from '#protocol/base';
 import { abortable } from '../../vault/transport/abort.ts';
 import { isRemoteFault } from '../../vault/transport/retryable.ts';
-import type { Block } from '../format/chunk-table.ts';
+import type { Slice } from '../format/chunk-table.ts';
 import {
   checkLabel,
   checkLabels,
@@ -150,14 +150,14 @@ export async function fingerprintOf(item: Item): Promise<Fingerprint> {
 }
 
 /**
- * Reads an item's content in blocks of the buffer's size. Throws `Unreadable` if the item's source fails.
+ * Reads an item's content in slices of the buffer's size. Throws `Unreadable` if the item's source fails.
  * @param buffer as for `splitInto`
  */
-export async function* blocksOf(
+export async function* slicesOf(
   item: Item,
   buffer: Uint8Array,
   signal: AbortSignal | undefined,
-): AsyncGenerator<Block> {
+): AsyncGenerator<Slice> {
   try {
     const source = await abortable(
       async () => (typeof item.data === 'function' ? item.data() : item.data),

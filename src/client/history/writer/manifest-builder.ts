@@ -14,7 +14,7 @@ import { readChunks } from '../read-chunks.ts';
 import type { Session } from '../session.ts';
 import type { Item, SkippedItem } from '../types.ts';
 import { ChunkWriter } from './chunk-writer.ts';
-import { blocksOf, type Fingerprint, fingerprintOf, KEEPS_CHANGING, Unreadable } from './items.ts';
+import { type Fingerprint, fingerprintOf, KEEPS_CHANGING, slicesOf, Unreadable } from './items.ts';
 import type { Packer } from './packer.ts';
 import type { Reusable } from './reuse.ts';
 
@@ -34,10 +34,10 @@ export class ManifestBuilder {
   readonly #chunks: ChunkWriter;
   readonly #items = new Map<string, StoredItem>();
   /**
-   * The chunks that were moved to a new pack, by their old hash. The value is undefined for a chunk that
-   * could not be read.
+   * The new hashes of the chunks that were moved to a new pack, by their old hash. The value is undefined for a chunk
+   * that could not be read.
    */
-  readonly #moved = new Map<string, Chunk | undefined>();
+  readonly #moved = new Map<string, Uint8Array | undefined>();
   readonly #buffer = new Uint8Array(LARGE_CHUNK_BYTES);
   readonly skipped: SkippedItem[] = [];
 
@@ -144,11 +144,16 @@ export class ManifestBuilder {
   #locate({ base, stored }: Copy): Chunk[] | undefined {
     const chunks: Chunk[] = [];
     for (const { hash } of chunksOf(base, stored)) {
-      const chunk = this.#chunks.find(hash) ?? this.#moved.get(String(hash));
+      const chunk = this.#chunks.find(hash) ?? this.#findMoved(hash);
       if (chunk === undefined) return undefined;
       chunks.push(chunk);
     }
     return chunks;
+  }
+
+  #findMoved(oldHash: Uint8Array): Chunk | undefined {
+    const hash = this.#moved.get(String(oldHash));
+    return hash && this.#chunks.find(hash);
   }
 
   /**
@@ -168,6 +173,7 @@ export class ManifestBuilder {
       this.#moved.set(String(chunk.hash), moved);
       if (content !== undefined) free(content);
     }
+    await this.#chunks.flush();
   }
 
   /**
@@ -179,11 +185,11 @@ export class ManifestBuilder {
     const inPlace = Boolean(item.inPlace);
     const firstRow = this.#chunks.rowCount;
     let bytes = 0;
-    const known = item.blocks?.((hash) => this.#chunks.find(hash));
-    for await (const block of known ?? blocksOf(item, this.#buffer, this.#session.signal)) {
-      await this.#chunks.addRows(block.chunks, item);
-      bytes += block.bytes;
-      this.#session.advance('bytes', block.bytes);
+    const known = item.slices?.((hash) => this.#chunks.find(hash));
+    for await (const slice of known ?? slicesOf(item, this.#buffer, this.#session.signal)) {
+      await this.#chunks.addRows(slice.chunks, item);
+      bytes += slice.bytes;
+      this.#session.advance('bytes', slice.bytes);
     }
     const after = await fingerprintOf(item);
     const fingerprint = typeof after === 'string' ? after : undefined;

@@ -1,6 +1,6 @@
-/** Gathers new chunks in packs. */
+/** Gathers new blocks in packs. */
 import type { Chunk, ChunkTable } from '../format/chunk-table.ts';
-import type { PackBuilder } from '../format/pack.ts';
+import type { Block, PackBuilder } from '../format/pack.ts';
 import { FIRST_PACK_BYTES, type Uploader } from './uploader.ts';
 
 /**
@@ -17,18 +17,18 @@ export class Packer {
     this.#uploader = uploader;
   }
 
-  /** @param stored the chunk's content, which may be compressed */
-  async add(hash: Uint8Array, stored: Uint8Array, kind: Kind): Promise<Chunk> {
+  /** @returns the block's chunks */
+  async add(block: Block, kind: Kind): Promise<Chunk[]> {
     // Keep packs of manifest parts small: the cache downloads them completely, which must fit into a short
     // background run.
     const bytesMax = kind === 'parts' ? FIRST_PACK_BYTES : this.#uploader.windowBytes;
     let pack = this.#open.get(kind);
-    if (!pack?.hasRoomFor(stored, bytesMax)) {
+    if (!pack?.hasRoomFor(block, bytesMax)) {
       if (pack !== undefined) await this.#uploader.start(pack, kind === 'parts');
       pack = this.#uploader.newPack();
       this.#open.set(kind, pack);
     }
-    return pack.add(hash, stored);
+    return pack.add(block);
   }
 
   /**

@@ -16,18 +16,21 @@ import type { Descent, Published } from '../lineage/descent.ts';
 import { withEarlierDays } from '../lineage/links.ts';
 import { describeSharing } from '../prune/shared-packs.ts';
 import { type Session, subjectOf } from '../session.ts';
+import { allowsBlockFormat, oldReleaseMsIn, stopOldReleases } from './old-releases.ts';
 import type { Uploaded } from './upload.ts';
 
 interface Draft extends Uploaded {
   readonly atStart: Catalogue;
   readonly descent: Descent;
+  readonly usesBlockFormat: boolean;
   readonly repack: boolean;
   readonly sweptDays: number | undefined;
 }
 
 /**
  * Publishes a snapshot, under a new id on each call.
- * @returns undefined if a prune has removed, or may remove, something that the snapshot needs
+ * @returns undefined if a prune has removed, or may remove, something that the snapshot needs, or if a release that
+ *   cannot read its chunks has made a backup meanwhile
  */
 export async function publish(session: Session, draft: Draft): Promise<Published | undefined> {
   const { state, activity, clock } = session.setup;
@@ -38,8 +41,10 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   const { keys } = catalogue;
   // Another device may have deleted all backups during the upload.
   await checkKeyIfTurnedOff(session, catalogue);
+  if (draft.usesBlockFormat && !allowsBlockFormat(catalogue, clock())) return undefined;
   const judged = await draft.descent.judge(catalogue, draft);
   const { lineage, gone } = judged;
+  if (draft.usesBlockFormat) await stopOldReleases(session, catalogue);
   // When repacking, choose a sequence number above the manifests of interrupted backups too. Their packs are
   // kept until a prune's floor is above those manifests.
   const passed = draft.repack
@@ -69,6 +74,7 @@ export async function publish(session: Session, draft: Draft): Promise<Published
       ...lineage,
       continues: withEarlierDays(catalogue, lineage, timeMs),
       ...describeSharing(atStart),
+      oldReleaseMs: oldReleaseMsIn(catalogue, timeMs),
     },
   });
   await refuseReplacedKey(session);

@@ -3,7 +3,7 @@
 import { type Catalogue, isRecent } from '../catalogue.ts';
 import { mapConcurrently } from '../concurrency.ts';
 import type { Entry } from '../entry.ts';
-import { type Chunk, ChunkIndex, ChunkTable, type Place } from '../format/chunk-table.ts';
+import { type Chunk, ChunkIndex, ChunkTable, needsBlockFormat, type Place } from '../format/chunk-table.ts';
 import type { Epoch } from '../format/epoch.ts';
 import type { Manifest } from '../format/manifest.ts';
 import type { Base } from '../lineage/base.ts';
@@ -13,6 +13,7 @@ import { chunksInPack, loosePacks } from '../loose-packs.ts';
 import { type FullManifest, ManifestReader } from '../manifest-reader.ts';
 import { type Session, unlessDamaged } from '../session.ts';
 import { sparsePacks } from './compaction.ts';
+import { allowsBlockFormat } from './old-releases.ts';
 import type { BackupPolicy } from './policy.ts';
 import { planSweep, type Sweep } from './sweep.ts';
 
@@ -27,6 +28,8 @@ const ROWS_PER_TURN = 4096;
 
 export interface Reusable {
   readonly descent: Descent;
+  /** If false, the new snapshot has only chunks that releases before 0.10 can read. */
+  readonly usesBlockFormat: boolean;
   /** The manifest that the new one will resemble most. */
   readonly base: Manifest | undefined;
   /** The manifests whose item versions are trusted, the most trusted first. */
@@ -89,7 +92,9 @@ export async function findReusable(
 
   const base = bases[0]?.manifest;
   const { sparse, sweep } = await choosePacksToCompact(session, catalogue, bases, descent, policy);
+  const usesBlockFormat = allowsBlockFormat(catalogue, session.setup.clock());
   const isReusable = (chunk: Place): boolean =>
+    (usesBlockFormat || !needsBlockFormat(chunk)) &&
     inventory.isUsable(chunk) &&
     !sparse.has(chunk.pack) &&
     !reader.damagedPacks.has(chunk.pack) &&
@@ -114,6 +119,7 @@ export async function findReusable(
   const believed = bases.filter(({ isBelieved }) => isBelieved);
   return {
     descent,
+    usesBlockFormat,
     base,
     versions: [...believed.map(({ manifest }) => manifest), unfinished],
     earlier: keys.epochs.slice(1).filter((epoch) => epochs.has(epoch)),

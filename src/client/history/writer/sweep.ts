@@ -4,9 +4,9 @@
  */
 import { type Catalogue, nextSequence } from '../catalogue.ts';
 import { mapConcurrently } from '../concurrency.ts';
-import type { ChunkTable } from '../format/chunk-table.ts';
+import { type ChunkTable, type Place, storedBytesOf } from '../format/chunk-table.ts';
 import { firstRandomByteOf } from '../format/epoch.ts';
-import { PACK_BYTES, readEndOfChunks } from '../format/pack.ts';
+import { PACK_BYTES, readEndOfBlocks } from '../format/pack.ts';
 import type { Session } from '../session.ts';
 
 /**
@@ -47,33 +47,45 @@ export function newPackId(catalogue: Catalogue, sweep: Sweep | undefined, earlie
   return catalogue.keys.current.newId(nextSequence(catalogue), slot);
 }
 
-/** For each of these packs, the lengths of its used chunks by their offsets. */
-function chunksIn(tables: readonly ChunkTable[], packs: readonly string[]): Map<string, Map<number, number>> {
-  const used = new Map(packs.map((pack) => [pack, new Map<number, number>()]));
+/** The used chunks of a pack, by the offset of their block, and then by their position in it. */
+type UsedChunks = Map<number, Map<number, Place>>;
+
+function chunksIn(tables: readonly ChunkTable[], packs: readonly string[]): Map<string, UsedChunks> {
+  const used = new Map<string, UsedChunks>(packs.map((pack) => [pack, new Map()]));
   for (const table of tables.filter((candidate) => candidate.packs.some((pack) => used.has(pack))))
     for (let row = 0; row < table.length; row += 1) {
-      const { pack, offset, length } = table.placeOf(row);
-      used.get(pack)?.set(offset, length);
+      const place = table.placeOf(row);
+      const blocks = used.get(place.pack);
+      blocks?.set(place.offset, (blocks.get(place.offset) ?? new Map()).set(place.position, place));
     }
   return used;
 }
 
-/** Tells whether a pack has a chunk besides these. Chunks lie end to end, so only an unused last one needs a request. */
+/** @returns the length of a block if all of its chunks are used */
+function lengthIfAllUsed(chunks: ReadonlyMap<number, Place> | undefined): number | undefined {
+  const first = chunks?.get(0);
+  return first?.count === chunks?.size ? first?.length : undefined;
+}
+
+/** Tells whether a pack has a chunk besides these. Blocks lie end to end, so only an unused last one needs a request. */
 async function hasUnusedChunk(
   session: Session,
   { keys, inventory }: Catalogue,
   pack: string,
-  used: ReadonlyMap<number, number>,
+  used: UsedChunks,
 ): Promise<boolean> {
   let end = 0;
-  let count = 0;
-  for (; used.has(end); count += 1) end += used.get(end) as number;
+  for (let blocks = 0; blocks < used.size; blocks += 1) {
+    const length = lengthIfAllUsed(used.get(end));
+    if (length === undefined) return true;
+    end += length;
+  }
   const epoch = keys.epochOf(pack);
-  if (count < used.size || epoch === undefined) return true;
+  if (epoch === undefined) return true;
   const bytes = inventory.packs.get(pack) ?? 0;
   const readFrom = async (offset: number): Promise<Uint8Array> =>
     (await session.get('packs', pack, { offset, length: bytes - offset })) ?? new Uint8Array();
-  return (await readEndOfChunks(bytes, session.cipher(epoch, 'packs', pack), readFrom)) !== end;
+  return (await readEndOfBlocks(bytes, session.cipher(epoch, 'packs', pack), readFrom)) !== end;
 }
 
 /** Takes the slots that are due, as far as the budget reaches. */
@@ -97,7 +109,8 @@ export async function planSweep(
     for (const [pack, chunks] of used.filter((_, at) => hasUnused[at])) {
       if (leftBytes <= 0) return { packs, nextDay: day };
       packs.add(pack);
-      for (const length of chunks.values()) leftBytes -= length;
+      for (const block of chunks.values())
+        for (const place of block.values()) leftBytes -= storedBytesOf(place);
     }
   }
   return { packs, nextDay: day };

@@ -142,6 +142,10 @@ export class Upload {
   }
 
   async #storePart(hash: Uint8Array, content: Uint8Array): Promise<Chunk> {
-    return this.#packer.add(hash, await compressIfSmaller(this.#session.setup.primitives, content), 'parts');
+    // Use DEFLATE, because each backup of a phone reads other devices' parts, and decodes Zstandard slowly.
+    const { deflate } = this.#session.setup.primitives;
+    const block = await compressIfSmaller({ deflate }, { hashes: [hash], bytes: content, isZstd: false });
+    const [chunk] = await this.#packer.add(block, 'parts');
+    return chunk as Chunk;
   }
 }

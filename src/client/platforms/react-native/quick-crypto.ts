@@ -1,7 +1,7 @@
 /** The primitives of react-native-quick-crypto. It has no compression, so fflate does that in JavaScript. */
 import { concatBytes, fromBase64url } from '#protocol/base';
 import type { Argon2id } from '#protocol/client';
-import { deflate, inflate } from '../../history/deflate/fflate.ts';
+import { deflate, inflate } from '../../history/compression/fflate.ts';
 import { TAG_BYTES } from '../../history/primitives.ts';
 import type { NativePrimitives } from '../mobile/platform.ts';
 

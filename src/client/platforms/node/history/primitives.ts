@@ -7,7 +7,7 @@ import { type History, openHistory as openAnywhere } from '../../../history/hist
 import { free } from '../../../history/memory.ts';
 import { type Primitives, TAG_BYTES } from '../../../history/primitives.ts';
 import type { HistoryOptions } from '../../../history/types.ts';
-import { deflate, inflate } from './zlib.ts';
+import { compression } from './zlib.ts';
 
 /**
  * Encryption works in slices of this size. A cipher allocates its output, which is then copied, and small
@@ -37,8 +37,7 @@ export const nodePrimitives: Primitives = {
     cipher.final();
     return plain;
   },
-  deflate,
-  inflate,
+  ...compression,
 };
 
 export const openHistory = (options: HistoryOptions): History =>
