@@ -51,6 +51,7 @@ const account = openBackupAccount({
   profile: 'profile.json',
   userId: 'bench',
   login: () => '',
+  verifyPerson: () => true,
   storage: saved,
   keyStore: saved,
 });

@@ -22,7 +22,10 @@ export interface Primitives {
   readonly inflate: (data: Uint8Array, bytesMax: number) => Result;
   /** Makes one frame of Zstandard (RFC 8878). Without this function, backups use `deflate`. */
   readonly compressZstd?: ((data: Uint8Array) => Result) | undefined;
-  /** Reverses `compressZstd`, for data of this size. By default the SDK does that in JavaScript. */
+  /**
+   * Reverses `compressZstd`, for data of this size. It must throw if the frame has a wrong checksum. By default the SDK
+   * decodes in JavaScript.
+   */
   readonly decompressZstd?: ((data: Uint8Array, bytes: number) => Result) | undefined;
 }
 
@@ -90,7 +93,7 @@ const KNOWN = {
   hmac: '853c7403937d8b6239569b184eb7993fc5f751aefcea28f2c863858e2d29c50b',
   encrypted: 'cea7403d4d606b6e074ec5d3baf39d18d0d1c8a799996bf0265b98b5d48ab919',
   deflated: [0x63, 0x60, 0x40, 0x05, 0x00],
-  zstd: [0x28, 0xb5, 0x2f, 0xfd, 0x20, 0x10, 0x83, 0x00, 0x00, 0x00],
+  zstd: [0x28, 0xb5, 0x2f, 0xfd, 0x24, 0x10, 0x83, 0x00, 0x00, 0x00, 0x32, 0x7c, 0x24, 0x16],
 };
 
 /**
@@ -124,8 +127,12 @@ function zstdTests(primitives: Primitives): Tests {
   const { compressZstd, decompressZstd } = primitives;
   const tests: Tests = {};
   if (decompressZstd !== undefined)
-    tests.decompressZstd = async () =>
-      equalBytes(await decompressZstd(Uint8Array.from(KNOWN.zstd), 16), new Uint8Array(16));
+    tests.decompressZstd = async () => {
+      const frame = Uint8Array.from(KNOWN.zstd);
+      const withWrongChecksum = Uint8Array.from(KNOWN.zstd).fill(0, -1);
+      const isRefused = (await unlessRefused(() => decompressZstd(withWrongChecksum, 16))) === undefined;
+      return isRefused && equalBytes(await decompressZstd(frame, 16), new Uint8Array(16));
+    };
   if (compressZstd !== undefined)
     tests.compressZstd = async () => {
       const data = pattern(LONG.bytes);

@@ -18,13 +18,20 @@ import type { Session } from './session.ts';
 
 /** How many windows are downloaded while one is processed. With two, the link stays busy between requests. */
 const WINDOWS_AHEAD = 2;
+/** Where a frame says that it has a checksum (RFC 8878, section 3.1.1.1.1). */
+const ZSTD_CHECKSUM = { at: 4, bit: 0x04 };
 
 export type ReadChunk =
   | { readonly chunk: ItemChunk; readonly content: Uint8Array }
   | { readonly chunk: ItemChunk; readonly content?: undefined; readonly why: string };
 
 type OpenedBlock =
-  | { readonly content: Uint8Array; readonly epoch: Epoch; readonly wasCompressed: boolean }
+  | {
+      readonly content: Uint8Array;
+      readonly epoch: Epoch;
+      /** False if a faulty compressor or decoder could have changed the content unnoticed. */
+      readonly isAsWritten: boolean;
+    }
   | { readonly content?: undefined; readonly why: string };
 
 interface ReadOptions {
@@ -117,7 +124,7 @@ class WindowOpener {
     const { pack, position, plainBytes } = chunk;
     const content = opened.content.subarray(position * plainBytes, (position + 1) * plainBytes);
     // Under the current key the tag is enough: whoever can forge it could also forge the manifest with its hashes.
-    const isAuthenticated = this.#keys.isCurrent(pack) && !opened.wasCompressed && !this.#hashesAll;
+    const isAuthenticated = this.#keys.isCurrent(pack) && opened.isAsWritten && !this.#hashesAll;
     if (isAuthenticated || (await isContentOf(this.#session, opened.epoch, chunk, content)))
       return { chunk, content };
     return { chunk, ...damageIn(pack) };
@@ -143,9 +150,16 @@ class WindowOpener {
     const stored = await span.cipher.open(offset, span.bytes.subarray(at, at + length));
     if (stored === undefined) return damageIn(pack);
     const contentBytes = count * plainBytes;
-    const wasCompressed = stored.length < contentBytes;
-    const content = wasCompressed ? await this.#decompress(block, stored, contentBytes) : stored;
-    return content?.length === contentBytes ? { content, epoch, wasCompressed } : damageIn(pack);
+    const isCompressed = stored.length < contentBytes;
+    const isAsWritten = !isCompressed || this.#verifiesChecksum(block, stored);
+    const content = isCompressed ? await this.#decompress(block, stored, contentBytes) : stored;
+    return content?.length === contentBytes ? { content, epoch, isAsWritten } : damageIn(pack);
+  }
+
+  /** Tells whether the block is a Zstandard frame with a checksum, and the platform's own decoder reads it. */
+  #verifiesChecksum({ isZstd }: ItemChunk, stored: Uint8Array): boolean {
+    const hasChecksum = ((stored[ZSTD_CHECKSUM.at] ?? 0) & ZSTD_CHECKSUM.bit) !== 0;
+    return isZstd && hasChecksum && this.#session.setup.primitives.decompressZstd !== undefined;
   }
 
   async #decompress(

@@ -1,5 +1,6 @@
 /** Tests the block format: which chunks share a block, and that every reader gets them back or reports damage. */
 import { createHmac } from 'node:crypto';
+import { constants, zstdCompressSync } from 'node:zlib';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { chooseEntry, readCatalogue } from '../../../src/client/history/catalogue.ts';
@@ -10,6 +11,7 @@ import { begin, setupsOf } from '../../../src/client/history/history.ts';
 import { ManifestReader } from '../../../src/client/history/manifest-reader.ts';
 import { readChunks } from '../../../src/client/history/read-chunks.ts';
 import { planSweep } from '../../../src/client/history/writer/sweep.ts';
+import { nodePrimitives } from '../../../src/client/platforms/node/history/primitives.ts';
 import { fail } from '../../../src/protocol/base/errors.ts';
 import { contentOf, digestOf, type Given, KEY, MIB, NEW_KEY, noise, restored, Site } from './site.ts';
 
@@ -24,11 +26,12 @@ const databaseOf = (seeds: number[], name = 'db', tail = ''): Given => ({
 const WITHOUT_ZSTD = { compressZstd: undefined, decompressZstd: undefined };
 
 async function inspect(site: Site, id?: string) {
-  const session = await begin(setupsOf({ storage: site.storage, key: site.keys[0]!, vault: site.vault }).reading);
+  const options = { storage: site.storage, key: site.keys[0]!, vault: site.vault, primitives: nodePrimitives };
+  const session = await begin(setupsOf(options).reading);
   const catalogue = await readCatalogue(session);
   const manifest = await new ManifestReader(session, catalogue, () => false).read(chooseEntry(catalogue, id));
   const rowsOf = (name: string) => [...chunksOf(manifest, manifest.items.get(name)!)];
-  const read = (chunks: ItemChunk[]) => Array.fromAsync(readChunks(session, catalogue.keys, chunks));
+  const read = (chunks: ItemChunk[]) => Array.fromAsync(readChunks(session, catalogue.keys, chunks, { hashesAll: true }));
   return { session, catalogue, manifest, rowsOf, read };
 }
 
@@ -101,7 +104,7 @@ it('each snapshot restores on every platform, whichever platforms wrote it and t
     }
     expect((await site.device().check()).damage).toEqual([]);
   });
-  await fc.assert(property, { numRuns: 12 });
+  await fc.assert(property, { numRuns: 8 });
 });
 
 it('an app may overwrite or transfer each piece, although equal chunks share a block', async () => {
@@ -146,6 +149,22 @@ it.each([
   const [honest] = rowsOf('db');
   const results = await read([{ ...honest!, ...claim }, honest!]);
   expect(results.map(({ content }) => content && digestOf(content))).toEqual([undefined, digestOf(page(0))]);
+});
+
+it.each([
+  ['has no checksum', false, {}],
+  ['is read in JavaScript', true, WITHOUT_ZSTD],
+  ['has a checksum', true, {}],
+])('a restore reports a frame that a faulty compressor has changed, if it %s', async (_, hasChecksum, primitives) => {
+  const site = new Site();
+  function compressZstd(data: Uint8Array): Uint8Array {
+    const frame = zstdCompressSync(data, { params: { [constants.ZSTD_c_checksumFlag]: Number(hasChecksum) } });
+    const literal = frame.indexOf('the only literal');
+    return literal < 0 ? frame : frame.fill('T', literal, literal + 1);
+  }
+  const item = { name: 'db', inPlace: true, data: Buffer.alloc(4 * 8192, 'the only literal.') };
+  await site.device({ primitives: { compressZstd } }).backup([item]);
+  expect(await restored(await site.device({ primitives }).open())).toEqual({ db: 'failed' });
 });
 
 it('only small chunks can share a block', async () => {

@@ -52,6 +52,10 @@ it.each(['compressZstd', 'decompressZstd'])('a wrong %s of the app is refused', 
   await expect(checkPrimitives(wrong)).rejects.toThrow(`"${name}" is missing or gives wrong results`);
 });
 
+it('a decoder of the app is refused unless it verifies checksums', async () => {
+  await expect(checkPrimitives({ ...nodePrimitives, decompressZstd })).rejects.toThrow('"decompressZstd"');
+});
+
 it.each([600, 1500, 4096, 8192, 1 << 20])(
   'a block of %i bytes is compressed if a part of it is not random',
   async (bytes) => {

@@ -189,7 +189,7 @@ it.each(['packs/', 'manifests/'])(
     };
     const phone = site.device({ state, storage: { ...site.storage, put } });
     await expect(phone.backup([photo(1)])).rejects.toMatchObject(SUPERSEDED);
-    expect(site.names('snapshots/')).toEqual([]);
+    expect(site.records()).toEqual([]);
   },
 );
 

@@ -155,11 +155,18 @@ export class ChangedChunks {
     }
   }
 
-  /** Reads the copy's file. Each slice gets a new buffer, so a chunk stays valid while the next ones are read. */
+  /**
+   * Reads the copy's file. A slice may need the chunks of two reads, so two buffers take turns. A new one for each read
+   * would cost more than the read.
+   */
   async *#copiedChunks(): AsyncGenerator<Uint8Array, undefined> {
-    const buffer = new Uint8Array(SLICE_CHUNKS * CHUNK_BYTES);
-    for await (const slice of splitInto(buffer, this.#files.read(this.#database.copy), this.#signal))
-      yield* piecesOfSize(slice.slice(), CHUNK_BYTES);
+    const newBuffer = (): Uint8Array => new Uint8Array(SLICE_CHUNKS * CHUNK_BYTES);
+    let [current, other] = [newBuffer(), newBuffer()];
+    for await (const read of splitInto(newBuffer(), this.#files.read(this.#database.copy), this.#signal)) {
+      current.set(read);
+      yield* piecesOfSize(current.subarray(0, read.length), CHUNK_BYTES);
+      [current, other] = [other, current];
+    }
   }
 
   #checked(row: number, chunk: Uint8Array | undefined): Uint8Array {

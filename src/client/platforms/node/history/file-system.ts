@@ -3,7 +3,6 @@
  * pipes are worth the wait for a worker thread.
  */
 import { execFile } from 'node:child_process';
-import { hash } from 'node:crypto';
 import {
   closeSync,
   constants,
@@ -35,6 +34,7 @@ import { free } from '../../../history/memory.ts';
 import { syncFolder } from '../files.ts';
 import { isBusy, whenUnlocked, whenUnlockedSync } from '../short-locks.ts';
 import { copyDatabaseFile, openInodes, readDatabaseFile, releaseDatabaseFile } from './database-file.ts';
+import { sha256 } from './digests.ts';
 import { queryInThread } from './query-in-thread.ts';
 import { isOpenOnWindows, rename } from './rename.ts';
 
@@ -203,6 +203,6 @@ export const nodeFileSystem: FileSystem = {
   syncFile,
   ...(process.platform === 'linux' && { flushDisk }),
   syncFolder,
-  sha256: (data) => hash('sha256', data, 'buffer'),
+  sha256,
   yieldToEventLoop,
 };

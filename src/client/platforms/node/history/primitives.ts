@@ -2,11 +2,12 @@
  * Implements the primitives with `node:crypto`. Node's WebCrypto copies each chunk and sends it to a thread,
  * which takes longer than the work itself.
  */
-import { createCipheriv, createDecipheriv, createHmac } from 'node:crypto';
+import { createCipheriv, createDecipheriv } from 'node:crypto';
 import { type History, openHistory as openAnywhere } from '../../../history/history.ts';
 import { free } from '../../../history/memory.ts';
 import { type Primitives, TAG_BYTES } from '../../../history/primitives.ts';
 import type { HistoryOptions } from '../../../history/types.ts';
+import { hmac } from './digests.ts';
 import { compression } from './zlib.ts';
 
 /**
@@ -17,7 +18,7 @@ const SLICE_BYTES = 64 << 10;
 
 /** The primitives that `openHistory` uses in Node. */
 export const nodePrimitives: Primitives = {
-  hmac: (key, data) => createHmac('sha256', key).update(data).digest(),
+  hmac,
   encrypt(key, nonce, data) {
     const cipher = createCipheriv('aes-256-gcm', key, nonce);
     // Avoid Node's buffer pool, which only the garbage collector frees.

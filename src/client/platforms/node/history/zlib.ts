@@ -32,7 +32,7 @@ export const compression: Omit<Primitives, 'hmac' | 'encrypt' | 'decrypt'> = {
   inflate: (data, bytesMax) => inflateRaw(data, bytesMax, { maxOutputLength: bytesMax }),
   compressZstd: (data) =>
     zstdCompress(data, data.length, {
-      params: { [zlib.constants.ZSTD_c_compressionLevel]: LEVEL },
+      params: { [zlib.constants.ZSTD_c_compressionLevel]: LEVEL, [zlib.constants.ZSTD_c_checksumFlag]: 1 },
       pledgedSrcSize: data.length,
     }),
   decompressZstd: (data, bytes) => zstdDecompress(data, bytes, { maxOutputLength: bytes }),
