@@ -160,6 +160,24 @@ const GOALS: readonly Goal[] = [
     goal: '<= 10',
   },
   { measure: 'history: MiB above the idle process', bench: 'history', figure: 'memoryMiB', goal: '<= 100' },
+  {
+    measure: 'history, four kinds of data: median time / restic',
+    bench: 'history-shapes',
+    figure: 'medianOfRestic',
+    goal: '<= 0.5',
+  },
+  {
+    measure: 'history, four kinds of data: worst time / restic',
+    bench: 'history-shapes',
+    figure: 'worstOfRestic',
+    goal: '<= 0.8',
+  },
+  {
+    measure: 'history, over a link: worst time / restic',
+    bench: 'history-link',
+    figure: 'worstOfRestic',
+    goal: '<= 1',
+  },
   ...['first', 'day', 'restore'].map((step) => ({
     measure: `Backups in Chromium, ${step}: time / Node`,
     bench: 'backups-in-browser',

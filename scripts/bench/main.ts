@@ -30,6 +30,7 @@ import { heal, healUnderLoad } from './heal.ts';
 import { backupsInBrowser } from './history/in-browser.ts';
 import { history, historyShapes } from './history/main.ts';
 import { historyNight, historyNightTenfold } from './history/nights.ts';
+import { historyOverLink } from './history/over-link.ts';
 import { storageCost } from './history/storage-cost.ts';
 import { hsmCalls } from './hsm-calls.ts';
 import { INTERFACES, interfaces } from './interfaces/main.ts';
@@ -126,6 +127,7 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   backup: () => backup(quick ? 32 : 512),
   history: () => history(quick),
   'history-shapes': () => historyShapes(quick),
+  'history-link': () => historyOverLink(quick),
   'history-night': () => historyNight(quick),
   'history-night-tenfold': () => historyNightTenfold(quick),
   'backups-in-browser': () => backupsInBrowser(quick),
@@ -147,6 +149,7 @@ const ON_REQUEST = [
   'heal-load',
   'history',
   'history-shapes',
+  'history-link',
   'history-night',
   'history-night-tenfold',
   'backups-in-browser',

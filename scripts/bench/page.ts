@@ -28,7 +28,7 @@ const OTHERS = [
   '--only heal --slots 40000',
   '--only node --warm-up 8 --seconds 60',
   '--only hsm-calls,backup',
-  '--only history,history-shapes,history-night,history-night-tenfold',
+  '--only history,history-shapes,history-link,history-night,history-night-tenfold',
   '--only interfaces,kotlin,swift',
   '--only counters --long',
   '--only slots --slots 100000,1000000',

@@ -1,5 +1,6 @@
 /**
  * The app that the benchmark times, from its start to its exit: `app.ts backup|restore STORAGE FOLDER`.
+ * The storage is a folder, or the address of the app's server.
  * It prints what it has used. Its account is unlocked already. Its login fails at once, so it sends no request to a fleet.
  */
 import { mkdirSync, readFileSync } from 'node:fs';
@@ -10,6 +11,7 @@ import {
   openBackups,
   sqliteDatabase,
 } from '../../../src/client/platforms/node/history/index.ts';
+import { serverStorage } from '../../../src/client/platforms/node/history/main.ts';
 import { fileStorage, openBackupAccount } from '../../../src/client/platforms/node/index.ts';
 
 export interface Usage {
@@ -34,17 +36,17 @@ function counted<A extends unknown[], R>(request: (...given: A) => R): (...given
 const mebibytes = (field: string): number =>
   Number(new RegExp(`${field}:\\s*(\\d+)`).exec(readFileSync('/proc/self/status', 'utf8'))?.[1]) / 1024;
 
-const disk = folderStorage(place);
-const put: typeof disk.put = (name, bytes, call) => {
+const storage = URL.canParse(place) ? serverStorage({ url: place }) : folderStorage(place);
+const put: typeof storage.put = (name, bytes, call) => {
   used.uploadedBytes += bytes.length;
-  return disk.put(name, bytes, call);
+  return storage.put(name, bytes, call);
 };
 const remote = {
-  ...disk,
+  ...storage,
   put: counted(put),
-  get: counted(disk.get),
-  list: counted(disk.list),
-  delete: counted(disk.delete),
+  get: counted(storage.get),
+  list: counted(storage.list),
+  delete: counted(storage.delete),
 };
 const saved = fileStorage('account');
 const account = openBackupAccount({

@@ -1,19 +1,11 @@
 /** Measures the history of a messenger beside restic, over 60 days, and with other kinds of data. */
-import { execFile } from 'node:child_process';
-import { randomUUID } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { buildSync } from 'esbuild';
-import { fileStorage } from '../../../src/client/platforms/node/index.ts';
-import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
-import { temporaryFolder } from '../cleanup.ts';
 import { logProgress, percentile, report, round } from '../report.ts';
 import type { Usage } from './app.ts';
-import { addDay, generate, type Size } from './messenger-data.ts';
+import { addDay, type Size } from './messenger-data.ts';
+import { newTarget, Site, type Timed } from './site.ts';
 
-const run = promisify(execFile);
-export const RESTIC = join(import.meta.dirname, '../../../node_modules/.restic/bin/restic');
 const TURNS = 3;
 
 export const sizeOf = (quick: boolean): Size => ({
@@ -30,7 +22,6 @@ export const SHAPES = {
   database: { messages: 4_500_000, files: 1, meanFileBytes: 4000 },
 } satisfies Record<string, Size>;
 
-type Timed = Readonly<Record<'seconds' | 'cpuSeconds', number>>;
 export const megabytes = (bytes: number): number => round(bytes / 1e6);
 const median = (runs: readonly Timed[], what: keyof Timed = 'seconds'): number =>
   percentile(
@@ -39,95 +30,9 @@ const median = (runs: readonly Timed[], what: keyof Timed = 'seconds'): number =
   );
 const peak = (runs: readonly Usage[]): number => Math.max(...runs.map(({ memoryMiB }) => memoryMiB));
 
-/** Of the child processes that have ended: the fields cutime and cstime, in hundredths of a second. */
-function childCpuSeconds(): number {
-  const fields = readFileSync('/proc/self/stat', 'utf8').split(') ')[1]?.split(' ') ?? [];
-  return (Number(fields[13]) + Number(fields[14])) / 100;
-}
-
 export function bytesIn(folder: string): number {
   const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((one) => one.isFile());
   return files.reduce((sum, { parentPath, name }) => sum + statSync(join(parentPath, name)).size, 0);
-}
-
-export function bundle(file: string, platform: 'node' | 'browser'): string {
-  const entryPoints = [file];
-  return (
-    buildSync({ entryPoints, bundle: true, format: 'esm', platform, write: false }).outputFiles[0]?.text ?? ''
-  );
-}
-
-/** Targets stay until the end. Just after many files were deleted, ext4 without a journal is slow to make new ones. */
-const newTarget = (): string => `restored-${randomUUID()}`;
-
-/** A folder with the data, and a storage for each of the two programs. */
-class Site {
-  readonly #temporary = temporaryFolder();
-  readonly remove = this.#temporary.remove;
-
-  constructor(size: Size) {
-    if (!existsSync(RESTIC)) throw new Error('restic is missing: run scripts/setup.sh --restic');
-    logProgress(`generating ${size.messages} messages and ${size.files} files`);
-    generate(this.path('data'), size);
-    writeFileSync(this.path('app.mjs'), bundle(join(import.meta.dirname, 'app.ts'), 'node'));
-  }
-
-  /** Turns backups on at a fleet in memory. The app then finds its key, and needs no fleet. */
-  async turnOn(): Promise<void> {
-    const fleet = new MemoryFleet();
-    const { profile } = fleet.optionsFor('bench');
-    const saved = fileStorage(this.path('account'));
-    await fleet
-      .openBackupAccount('bench', { profile, storage: saved, keyStore: saved })
-      .turnOn({ passcode: '830947' });
-    writeFileSync(this.path('profile.json'), JSON.stringify(profile));
-  }
-
-  path(name: string): string {
-    return join(this.#temporary.folder, name);
-  }
-
-  clear(...names: string[]): void {
-    for (const name of names) rmSync(this.path(name), { recursive: true, force: true });
-  }
-
-  async holdfast(command: string, folder = 'data'): Promise<Usage & Timed> {
-    const { stdout, ...times } = await this.#time(process.execPath, ['app.mjs', command, 'holdfast', folder]);
-    return { ...JSON.parse(stdout), ...times };
-  }
-
-  restic(...args: string[]): Promise<Timed & { stdout: string }> {
-    return this.#time(RESTIC, ['--quiet', '--repo', 'restic', '--cache-dir', 'cache', ...args]);
-  }
-
-  /** @throws unless the result equals the data */
-  async restore(): Promise<Usage & Timed> {
-    const target = newTarget();
-    const used = await this.holdfast('restore', target);
-    await run('diff', [
-      '-rq',
-      '--exclude=.holdfast-backups',
-      '--exclude=messages.db-*',
-      this.path('data'),
-      this.path(target),
-    ]);
-    return used;
-  }
-
-  async #time(program: string, args: string[]): Promise<Timed & { stdout: string }> {
-    // Neither program should wait for what the other has left to write.
-    await run('sync', ['-f', this.path('.')]);
-    const cpuBefore = childCpuSeconds();
-    const beganMs = performance.now();
-    const { stdout } = await run(program, args, { cwd: this.path('.'), env: { RESTIC_PASSWORD: 'bench' } });
-    // Holdfast syncs what it restores, and restic does not.
-    await run('sync', ['-f', this.path('.')]);
-    return {
-      stdout,
-      seconds: (performance.now() - beganMs) / 1000,
-      cpuSeconds: childCpuSeconds() - cpuBefore,
-    };
-  }
 }
 
 /** @param turn runs Holdfast, and then restic */
@@ -152,14 +57,13 @@ async function inTurns(name: string, count: number, turn: () => Promise<[Usage &
   return { ours, figures, ratio: median(ours) / resticSeconds };
 }
 
-/** @returns the ratios of the times to restic's */
-async function besideRestic(site: Site, title: string, turns: number): Promise<number[]> {
+/** Times a first backup, a day's backup and a restore. @param afterFirst is called between the first two */
+export async function timeSteps(site: Site, turns: number, afterFirst?: () => void) {
   const first = await inTurns('first', turns, async () => {
-    site.clear('holdfast', 'device', 'data/.holdfast-backups', 'restic', 'cache');
-    await site.restic('init');
+    await site.startOver();
     return [await site.holdfast('backup'), await site.restic('backup', 'data')];
   });
-  const [stored, resticStored] = [bytesIn(site.path('holdfast')), bytesIn(site.path('restic'))];
+  afterFirst?.();
   const day = await inTurns('day', turns, async () => {
     addDay(site.path('data'));
     return [await site.holdfast('backup'), await site.restic('backup', 'data')];
@@ -168,6 +72,15 @@ async function besideRestic(site: Site, title: string, turns: number): Promise<n
     const ours = await site.restore();
     const theirs = await site.restic('restore', 'latest', '--target', newTarget());
     return [ours, theirs];
+  });
+  return { first, day, restore };
+}
+
+/** @returns the ratios of the times to restic's */
+async function besideRestic(site: Site, title: string, turns: number): Promise<number[]> {
+  let [stored, resticStored] = [0, 0];
+  const { first, day, restore } = await timeSteps(site, turns, () => {
+    [stored, resticStored] = [bytesIn(site.path('holdfast')), bytesIn(site.path('restic'))];
   });
   const dayBytes = day.ours.reduce((sum, { uploadedBytes }) => sum + uploadedBytes, 0) / turns;
   const resticDayBytes = (bytesIn(site.path('restic')) - resticStored) / turns;

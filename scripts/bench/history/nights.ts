@@ -13,7 +13,8 @@ import { startStore, storeInstalled } from '../../../test/backup/s3/object-store
 import { handlerFor, meteredStorage, type Traffic } from '../../../test/client/history/metered.ts';
 import { closing, temporaryFolder } from '../cleanup.ts';
 import { logProgress, report, round } from '../report.ts';
-import { bytesIn, megabytes, RESTIC } from './main.ts';
+import { bytesIn, megabytes } from './main.ts';
+import { RESTIC } from './site.ts';
 
 const run = promisify(execFile);
 const ITEM_BYTES = 2000;

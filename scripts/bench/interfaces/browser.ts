@@ -9,7 +9,7 @@ import { texts } from '../../../src/backup/web/texts.ts';
 import { Devices, giveFolders, press, type } from '../../../test/e2e/devices.ts';
 import { protect, signIn } from '../../pages/vault-steps.ts';
 import { closing } from '../cleanup.ts';
-import { bundle } from '../history/main.ts';
+import { bundle } from '../history/site.ts';
 import { type Job, type Times, timed } from './job.ts';
 
 const PASSCODE = '830947';
