@@ -46,16 +46,19 @@ class SharedSite extends Site {
   }
 }
 
-it.for(releasesSince('0.8'))('in a new storage, $version stops, changes nothing, and asks for an update', async ({ commit }) => {
-  const site = new SharedSite();
-  await site.today().backup([databaseOf('new')]);
-  const before = site.digests();
-  const old = site.old(commit);
-  await expect(old.backup([databaseOf('old')], site.marked('old'))).rejects.toMatchObject(STOPPED);
-  await expect(old.prune({ keep: 1, dropUnfinished: true })).rejects.toMatchObject(STOPPED);
-  for (const call of [old.list, old.open, old.check]) await expect(call()).rejects.toMatchObject(STOPPED);
-  expect(site.digests()).toEqual(before);
-});
+it.for(releasesSince('0.8'))(
+  'in a new storage, $version stops, changes nothing, and asks for an update',
+  async ({ commit }) => {
+    const site = new SharedSite();
+    await site.today().backup([databaseOf('new')]);
+    const before = site.digests();
+    const old = site.old(commit);
+    await expect(old.backup([databaseOf('old')], site.marked('old'))).rejects.toMatchObject(STOPPED);
+    await expect(old.prune({ keep: 1, dropUnfinished: true })).rejects.toMatchObject(STOPPED);
+    for (const call of [old.list, old.open, old.check]) await expect(call()).rejects.toMatchObject(STOPPED);
+    expect(site.digests()).toEqual(before);
+  },
+);
 
 it('0.9 reads every new snapshot until 30 days after its last backup, even once that is pruned', async () => {
   const site = new SharedSite();
@@ -121,7 +124,9 @@ it('a lost phone’s backup survives a device on 0.9 that rotates the key, backs
     await site.old().prune({ keep: 1, keepDays: 0, dropUnfinished: true });
   }
   await site.today().prune({ keep: 1, dropUnfinished: true });
-  expect(await site.today().list()).toContainEqual(expect.objectContaining({ id, status: 'ok', isRival: true }));
+  expect(await site.today().list()).toContainEqual(
+    expect.objectContaining({ id, status: 'ok', isRival: true }),
+  );
   expect(await site.restored(id)).toEqual(contentOf(lost));
   // The old device is in use again, so it must be able to read what follows.
   const next = await site.today().backup(lost);

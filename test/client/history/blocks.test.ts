@@ -26,21 +26,30 @@ const databaseOf = (seeds: number[], name = 'db', tail = ''): Given => ({
 const WITHOUT_ZSTD = { compressZstd: undefined, decompressZstd: undefined };
 
 async function inspect(site: Site, id?: string) {
-  const options = { storage: site.storage, key: site.keys[0]!, vault: site.vault, primitives: nodePrimitives };
+  const options = {
+    storage: site.storage,
+    key: site.keys[0]!,
+    vault: site.vault,
+    primitives: nodePrimitives,
+  };
   const session = await begin(setupsOf(options).reading);
   const catalogue = await readCatalogue(session);
   const manifest = await new ManifestReader(session, catalogue, () => false).read(chooseEntry(catalogue, id));
   const rowsOf = (name: string) => [...chunksOf(manifest, manifest.items.get(name)!)];
-  const read = (chunks: ItemChunk[]) => Array.fromAsync(readChunks(session, catalogue.keys, chunks, { hashesAll: true }));
+  const read = (chunks: ItemChunk[]) =>
+    Array.fromAsync(readChunks(session, catalogue.keys, chunks, { hashesAll: true }));
   return { session, catalogue, manifest, rowsOf, read };
 }
 
-const blocksOf = (rows: Chunk[]): number[] => rows.filter((row) => row.position === 0).map((row) => row.count);
+const blocksOf = (rows: Chunk[]): number[] =>
+  rows.filter((row) => row.position === 0).map((row) => row.count);
 
 it('up to 32 whole chunks of one database share a block, and a file shares none', async () => {
   const site = new Site();
   const files = [1000, 1001].map((seed) => ({ name: `sent-${seed}`, data: page(seed) }));
-  await site.device().backup([databaseOf(range(40), 'db', 'end'), databaseOf(range(3, 100), 'other'), ...files]);
+  await site
+    .device()
+    .backup([databaseOf(range(40), 'db', 'end'), databaseOf(range(3, 100), 'other'), ...files]);
   const { rowsOf } = await inspect(site);
   const blocks = ['db', 'other', 'sent-1000', 'sent-1001'].map((name) => blocksOf(rowsOf(name)));
   expect(blocks).toEqual([[32, 8, 1], [3], [1], [1]]);
@@ -61,7 +70,9 @@ it('a backup uploads only the changed chunks of a block', async () => {
   await phone.backup([databaseOf(range(256))]);
   const [first] = (await inspect(site)).rowsOf('db');
   await phone.backup([databaseOf(range(256).with(5, -1).with(70, -2))]);
-  const fresh = (await inspect(site)).rowsOf('db').filter(({ pack }) => pack.slice(17, 25) !== first!.pack.slice(17, 25));
+  const fresh = (await inspect(site))
+    .rowsOf('db')
+    .filter(({ pack }) => pack.slice(17, 25) !== first!.pack.slice(17, 25));
   expect(fresh.map(({ position, count }) => [position, count])).toEqual([
     [0, 2],
     [1, 2],
@@ -77,33 +88,40 @@ it('each snapshot restores on every platform, whichever platforms wrote it and t
     tail: fc.string(),
     next: fc.constantFrom('nothing', 'nothing', 'prune', 'rotate', 'lose a put'),
   });
-  const property = fc.asyncProperty(fc.array(step, { minLength: 2, maxLength: 4 }), fc.nat(), async (steps, at) => {
-    const site = new Site();
-    const marks: string[] = [];
-    const seeds = range(300);
-    let losesPut = false;
-    const put: typeof site.storage.put = async (name, ...rest) => {
-      if (!losesPut || !name.startsWith('packs/')) return site.storage.put(name, ...rest);
-      losesPut = false;
-      return fail('unreachable', 'the connection broke');
-    };
-    for (const { hasZstd, compress, pages, changes, tail, next } of steps) {
-      for (const [where, seed] of changes) seeds[where % seeds.length] = seed;
-      const item = { ...databaseOf(seeds.slice(0, pages), 'db', tail), compress };
-      marks.push(crypto.randomUUID());
-      const writer = site.device({ primitives: hasZstd ? {} : WITHOUT_ZSTD, storage: { ...site.storage, put } });
-      const { id } = await writer.backup([item], { marks });
-      if (next === 'prune') await writer.prune({ keep: 1 });
-      if (next === 'rotate') site.keys.unshift(digestOf(String(marks.length)));
-      losesPut = next === 'lose a put';
-      for (const primitives of [{}, WITHOUT_ZSTD])
-        expect(await restored(await site.device({ primitives }).open({ id }))).toEqual(contentOf([item]));
-      const offset = at % (item.data.length + 1);
-      const rest = await Array.fromAsync((await site.device().open({ id })).stream('db', { offset }));
-      expect(digestOf(Buffer.concat(rest))).toBe(digestOf(item.data.subarray(offset)));
-    }
-    expect((await site.device().check()).damage).toEqual([]);
-  });
+  const property = fc.asyncProperty(
+    fc.array(step, { minLength: 2, maxLength: 4 }),
+    fc.nat(),
+    async (steps, at) => {
+      const site = new Site();
+      const marks: string[] = [];
+      const seeds = range(300);
+      let losesPut = false;
+      const put: typeof site.storage.put = async (name, ...rest) => {
+        if (!losesPut || !name.startsWith('packs/')) return site.storage.put(name, ...rest);
+        losesPut = false;
+        return fail('unreachable', 'the connection broke');
+      };
+      for (const { hasZstd, compress, pages, changes, tail, next } of steps) {
+        for (const [where, seed] of changes) seeds[where % seeds.length] = seed;
+        const item = { ...databaseOf(seeds.slice(0, pages), 'db', tail), compress };
+        marks.push(crypto.randomUUID());
+        const writer = site.device({
+          primitives: hasZstd ? {} : WITHOUT_ZSTD,
+          storage: { ...site.storage, put },
+        });
+        const { id } = await writer.backup([item], { marks });
+        if (next === 'prune') await writer.prune({ keep: 1 });
+        if (next === 'rotate') site.keys.unshift(digestOf(String(marks.length)));
+        losesPut = next === 'lose a put';
+        for (const primitives of [{}, WITHOUT_ZSTD])
+          expect(await restored(await site.device({ primitives }).open({ id }))).toEqual(contentOf([item]));
+        const offset = at % (item.data.length + 1);
+        const rest = await Array.fromAsync((await site.device().open({ id })).stream('db', { offset }));
+        expect(digestOf(Buffer.concat(rest))).toBe(digestOf(item.data.subarray(offset)));
+      }
+      expect((await site.device().check()).damage).toEqual([]);
+    },
+  );
   await fc.assert(property, { numRuns: 8 });
 });
 
@@ -155,17 +173,22 @@ it.each([
   ['has no checksum', false, {}],
   ['is read in JavaScript', true, WITHOUT_ZSTD],
   ['has a checksum', true, {}],
-])('a restore reports a frame that a faulty compressor has changed, if it %s', async (_, hasChecksum, primitives) => {
-  const site = new Site();
-  function compressZstd(data: Uint8Array): Uint8Array {
-    const frame = zstdCompressSync(data, { params: { [constants.ZSTD_c_checksumFlag]: Number(hasChecksum) } });
-    const literal = frame.indexOf('the only literal');
-    return literal < 0 ? frame : frame.fill('T', literal, literal + 1);
-  }
-  const item = { name: 'db', inPlace: true, data: Buffer.alloc(4 * 8192, 'the only literal.') };
-  await site.device({ primitives: { compressZstd } }).backup([item]);
-  expect(await restored(await site.device({ primitives }).open())).toEqual({ db: 'failed' });
-});
+])(
+  'a restore reports a frame that a faulty compressor has changed, if it %s',
+  async (_, hasChecksum, primitives) => {
+    const site = new Site();
+    function compressZstd(data: Uint8Array): Uint8Array {
+      const frame = zstdCompressSync(data, {
+        params: { [constants.ZSTD_c_checksumFlag]: Number(hasChecksum) },
+      });
+      const literal = frame.indexOf('the only literal');
+      return literal < 0 ? frame : frame.fill('T', literal, literal + 1);
+    }
+    const item = { name: 'db', inPlace: true, data: Buffer.alloc(4 * 8192, 'the only literal.') };
+    await site.device({ primitives: { compressZstd } }).backup([item]);
+    expect(await restored(await site.device({ primitives }).open())).toEqual({ db: 'failed' });
+  },
+);
 
 it('only small chunks can share a block', async () => {
   const site = new Site();
