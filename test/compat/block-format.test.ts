@@ -5,6 +5,7 @@
 import { createRequire } from 'node:module';
 import { expect, it } from 'vitest';
 import type { HistoryOptions, openHistory } from '../../src/client/history.ts';
+import { fail } from '../../src/protocol/base/errors.ts';
 import { contentOf, digestOf, type Given, NEW_KEY, noise, restored, Site } from '../client/history/site.ts';
 import { checkOut } from '../e2e/earlier-releases.ts';
 import { sdkEntry } from '../sdk-entry.ts';
@@ -39,6 +40,14 @@ class SharedSite extends Site {
   marked(data: string) {
     this.#marks.set(data, [...(this.#marks.get(data) ?? []), crypto.randomUUID()]);
     return { marks: this.#marks.get(data)! };
+  }
+
+  /** Makes a backup that fails just after it has put its stop record. */
+  async leaveStopRecord(): Promise<void> {
+    const put: typeof this.storage.put = async (name, ...rest) =>
+      name.startsWith('manifests/') ? fail('disk-full', 'over quota') : this.storage.put(name, ...rest);
+    const backup = this.today({ storage: { ...this.storage, put } }).backup([databaseOf('unfinished')]);
+    await expect(backup).rejects.toMatchObject({ code: 'disk-full' });
   }
 
   digests(): string[] {
@@ -131,4 +140,49 @@ it('a lost phone’s backup survives a device on 0.9 that rotates the key, backs
   // The old device is in use again, so it must be able to read what follows.
   const next = await site.today().backup(lost);
   expect(await restored(await site.old().open({ id: next.id }))).toEqual(contentOf(lost));
+});
+
+it('0.9 keeps a lost phone’s backup after two rotations, although the second key has only a stop record', async () => {
+  const site = new SharedSite();
+  const lost = [databaseOf('lost')];
+  const { id } = await site.today().backup(lost);
+  site.keys.unshift(NEW_KEY);
+  await site.leaveStopRecord();
+  await expect(site.old().list()).rejects.toMatchObject(STOPPED);
+  site.keys.unshift(digestOf('third key'));
+  await site.old().backup([databaseOf('old')], site.marked('old'));
+  await site.old().prune({ keep: 1 });
+  expect(await site.restored(id)).toEqual(contentOf(lost));
+});
+
+it('no stop record is listed as a snapshot after 0.9 has rotated the key', async () => {
+  const site = new SharedSite();
+  await site.leaveStopRecord();
+  site.keys.unshift(NEW_KEY);
+  const { id } = await site.old().backup([databaseOf('old')], site.marked('old'));
+  expect(await site.today().list()).toMatchObject([{ id, status: 'ok' }]);
+});
+
+it.each(['manifests/', 'snapshots/'])(
+  '0.9 stops although another device has pruned just before the first backup put its object in %s',
+  async (folder) => {
+    const site = new SharedSite();
+    const put: typeof site.storage.put = async (name, ...rest) => {
+      if (name.startsWith(folder)) await site.today().prune({ keep: 1 });
+      return site.storage.put(name, ...rest);
+    };
+    await site.today({ storage: { ...site.storage, put } }).backup([databaseOf('new')]);
+    await expect(site.old().list()).rejects.toMatchObject(STOPPED);
+  },
+);
+
+it('0.9 stops although another device has deleted the earlier snapshots during a backup', async () => {
+  const site = new SharedSite();
+  const { id } = await site.today().backup([databaseOf('earlier')]);
+  const remove: typeof site.storage.delete = async (name, ...rest) => {
+    await site.storage.delete(name, ...rest);
+    if (name.startsWith('manifests/')) await site.today().backup([databaseOf('new')]);
+  };
+  await site.today({ storage: { ...site.storage, delete: remove } }).delete({ id });
+  await expect(site.old().list()).rejects.toMatchObject(STOPPED);
 });

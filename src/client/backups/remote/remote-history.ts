@@ -3,6 +3,7 @@ import { fail } from '#protocol/base';
 import { BackupAccount } from '../../account/backup-account.ts';
 import { keysReplacedBy } from '../../account/device/replaced-keys.ts';
 import { type Catalogue, nextSequence, readCatalogue } from '../../history/catalogue.ts';
+import { isStopRecord } from '../../history/format/epoch.ts';
 import { begin, type History, historyOver, type Setups, setupsOf } from '../../history/history.ts';
 import { requireConfirmedKey } from '../../history/key-check.ts';
 import { pinName } from '../../history/prune/pins.ts';
@@ -90,7 +91,7 @@ export class RemoteHistory {
     const session = await this.session();
     const { offMarker } = session.setup.keys.current;
     // A device asks the fleet anyway if there is no snapshot, and an emptied storage should stay empty.
-    if ((await session.list('snapshots')).size === 0) return;
+    if ([...(await session.list('snapshots')).keys()].every(isStopRecord)) return;
     // Write the marker only once, because any later upload would stop the deletion of the account.
     if (!(await session.list('floors')).has(offMarker)) await session.mark('floors', offMarker);
   }

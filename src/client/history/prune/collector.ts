@@ -198,6 +198,17 @@ export class Collector {
     return unused.filter(mayGo);
   }
 
+  /** Deletes the stop records of earlier keys, and those of the current key once the history is empty. */
+  async #removeStopRecords(): Promise<void> {
+    const { keys, entries, stopRecords } = this.#catalogue;
+    // List the manifests again, because another device may have made a backup meanwhile.
+    const isEmptied =
+      entries.every(({ id }) => this.#removed.has(id)) &&
+      ![...(await this.#session.list('manifests')).keys()].some((id) => keys.isCurrent(id));
+    const unneeded = stopRecords.filter((id) => isEmptied || !keys.isCurrent(id));
+    await deleteAll(this.#session, 'snapshots', unneeded);
+  }
+
   async #removeLeftovers(
     { floor }: Removal,
     deleted: ReadonlySet<string>,
@@ -223,9 +234,7 @@ export class Collector {
       markers.filter((name) => floor !== undefined && keys.isBefore(subjectOf(name), floor)),
     );
 
-    const isEmptied = entries.every(({ id }) => this.#removed.has(id));
-    const unneeded = catalogue.stopRecords.filter((id) => isEmptied || !keys.isCurrent(id));
-    await deleteAll(session, 'snapshots', unneeded);
+    await this.#removeStopRecords();
 
     const isRemoved = ({ snapshot }: Pin): boolean => this.#removed.has(snapshot);
     const active = activePins(catalogue, PIN_DAYS, session.setup.clock());

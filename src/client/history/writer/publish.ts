@@ -15,8 +15,13 @@ import { checkKeyIfTurnedOff, refuseReplacedKey } from '../key-check.ts';
 import type { Descent, Published } from '../lineage/descent.ts';
 import { withEarlierDays } from '../lineage/links.ts';
 import { describeSharing } from '../prune/shared-packs.ts';
-import { type Session, subjectOf } from '../session.ts';
-import { allowsBlockFormat, oldReleaseMsIn, stopOldReleases } from './old-releases.ts';
+import { type Listing, type Session, subjectOf } from '../session.ts';
+import {
+  allowsBlockFormat,
+  keepOldReleasesStopped,
+  oldReleaseMsIn,
+  stopOldReleases,
+} from './old-releases.ts';
 import type { Uploaded } from './upload.ts';
 
 interface Draft extends Uploaded {
@@ -87,7 +92,13 @@ export async function publish(session: Session, draft: Draft): Promise<Published
     throw error;
   });
   await state.update(({ seen }) => ({ own: ownDigest, seen: union(seen, [id]) }));
-  if (!(await isSafe(session, id))) return undefined;
+  const [records, manifests, floors] = await Promise.all([
+    session.list('snapshots'),
+    session.list('manifests'),
+    session.list('floors'),
+  ]);
+  if (!(await isSafe(session, id, { records, manifests, floors }))) return undefined;
+  if (draft.usesBlockFormat) await keepOldReleasesStopped(session, catalogue, records);
   await activity.update(() => ({ isCompacting: false, unmarkedSource: undefined, sources: undefined }));
   return { id, lineage, gone, catalogue: { ...catalogue, inventory } };
 }
@@ -97,12 +108,11 @@ export async function publish(session: Session, draft: Draft): Promise<Published
  * that have no record. A prune whose floor is not listed here will see the record.
  * @throws `storage-unfaithful` if the storage does not show the snapshot
  */
-async function isSafe(session: Session, id: string): Promise<boolean> {
-  const [records, manifests, floors] = await Promise.all([
-    session.list('snapshots'),
-    session.list('manifests'),
-    session.list('floors'),
-  ]);
+async function isSafe(
+  session: Session,
+  id: string,
+  { records, manifests, floors }: Record<'records' | 'manifests' | 'floors', Listing>,
+): Promise<boolean> {
   const isListed = records.has(id) && manifests.has(id);
   const isNewest = (name: string): boolean => keyIdOf(name) !== keyIdOf(id) || subjectOf(name) <= id;
   if (isListed && [...records.keys(), ...floors.keys()].every(isNewest)) return true;
