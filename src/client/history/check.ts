@@ -5,7 +5,6 @@ import { type Catalogue, chooseEntry, isRecent, readCatalogue, readCurrentCatalo
 import { openCheckProgress } from './check-progress.ts';
 import { mapConcurrently } from './concurrency.ts';
 import type { Entry } from './entry.ts';
-import { blockIdOf, type Chunk, ChunkIndex } from './format/chunk-table.ts';
 import { chunksOf, type ItemChunk, type Manifest } from './format/manifest.ts';
 import { loosePacks, offersDamage } from './loose-packs.ts';
 import { ManifestReader } from './manifest-reader.ts';
@@ -13,19 +12,15 @@ import { free } from './memory.ts';
 import { readChunks } from './read-chunks.ts';
 import { isDamage, type Session, unlessDamaged, unlessFailed } from './session.ts';
 import type { Checked, CheckOptions, Damage, FailedItem } from './types.ts';
+import { placeOf, VerifiedChunks } from './verified-chunks.ts';
 
-const placeOf = (chunk: Chunk): string => `${blockIdOf(chunk)} ${chunk.position}`;
 const claimOf = (chunk: ItemChunk): string => `${placeOf(chunk)} ${chunk.plainBytes} ${chunk.hash}`;
 
-/** Verifies snapshots. It downloads each chunk once, however many snapshots share it. */
+/** Verifies snapshots. It downloads each block about once, however many snapshots share it. */
 class Verifier {
   readonly #session: Session;
   readonly #catalogue: Catalogue;
-  readonly #intact = new ChunkIndex();
-  /**
-   * The plaintext size of each row of `#intact`. Another manifest may claim another size for the same chunk.
-   */
-  readonly #plainBytes: number[] = [];
+  readonly #intact: VerifiedChunks;
   readonly #faults = new Map<string, string>();
   readonly #noted: Set<string>;
   readonly #isChosen: (id: string) => boolean;
@@ -37,6 +32,7 @@ class Verifier {
     this.#reader = new ManifestReader(session, catalogue, (id) => !isChosen(id));
     this.#session = session;
     this.#catalogue = catalogue;
+    this.#intact = new VerifiedChunks(session, catalogue.keys);
     this.#noted = new Set(catalogue.inventory.damaged.keys());
   }
 
@@ -67,12 +63,12 @@ class Verifier {
         faults.set(claimOf(read.chunk), read.why);
         if (isTrusted) await this.#note(read.chunk.pack);
       } else {
-        this.#intact.add(read.chunk);
-        this.#plainBytes.push(read.chunk.plainBytes);
+        await this.#intact.add(read);
         free(read.content);
       }
       this.#session.advance('bytes', read.chunk.plainBytes);
     }
+    await this.#intact.finishBlocks();
     if (faults.size === 0) return [];
     return [...manifest.items.values()].flatMap((item) => {
       const why = Array.from(chunksOf(manifest, item), (chunk) => faults.get(claimOf(chunk))).find(Boolean);
@@ -90,14 +86,9 @@ class Verifier {
     const catalogue = this.#catalogue;
     const packs = loosePacks(catalogue, this.#noted).filter((pack) => !hasBase || isRecent(catalogue, pack));
     await mapConcurrently(packs.filter(this.#isChosen), async (pack) => {
-      if (await offersDamage(this.#session, catalogue, pack, (chunk) => this.#isVerified(chunk)))
+      if (await offersDamage(this.#session, catalogue, pack, (chunk) => this.#intact.has(chunk)))
         await this.#note(pack);
     });
-  }
-
-  #isVerified(chunk: Chunk): boolean {
-    const known = this.#intact.find(chunk.hash);
-    return known !== undefined && placeOf(known) === placeOf(chunk);
   }
 
   *#unverified(manifest: Manifest): Generator<ItemChunk> {
@@ -105,8 +96,7 @@ class Verifier {
       for (const chunk of chunksOf(manifest, item)) {
         if (!this.#isChosen(chunk.pack) || (this.#faults.size > 0 && this.#faults.has(claimOf(chunk))))
           continue;
-        const plainBytes = this.#plainBytes[this.#intact.rowOf(chunk.hash)];
-        if (plainBytes !== chunk.plainBytes || !this.#isVerified(chunk)) yield chunk;
+        if (!this.#intact.hasWithSize(chunk)) yield chunk;
       }
   }
 

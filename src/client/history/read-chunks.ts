@@ -21,9 +21,15 @@ const WINDOWS_AHEAD = 2;
 /** Where a frame says that it has a checksum (RFC 8878, section 3.1.1.1.1). */
 const ZSTD_CHECKSUM = { at: 4, bit: 0x04 };
 
+export interface IntactChunk {
+  readonly chunk: ItemChunk;
+  readonly content: Uint8Array;
+  /** The content of its whole block. The other chunks in it are not verified. */
+  readonly blockContent: Uint8Array;
+}
+
 export type ReadChunk =
-  | { readonly chunk: ItemChunk; readonly content: Uint8Array }
-  | { readonly chunk: ItemChunk; readonly content?: undefined; readonly why: string };
+  IntactChunk | { readonly chunk: ItemChunk; readonly content?: undefined; readonly why: string };
 
 type OpenedBlock =
   | {
@@ -126,7 +132,7 @@ class WindowOpener {
     // Under the current key the tag is enough: whoever can forge it could also forge the manifest with its hashes.
     const isAuthenticated = this.#keys.isCurrent(pack) && opened.isAsWritten && !this.#hashesAll;
     if (isAuthenticated || (await isContentOf(this.#session, opened.epoch, chunk, content)))
-      return { chunk, content };
+      return { chunk, content, blockContent: opened.content };
     return { chunk, ...damageIn(pack) };
   }
 

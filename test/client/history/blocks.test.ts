@@ -1,19 +1,23 @@
 /** Tests the block format: which chunks share a block, and that every reader gets them back or reports damage. */
 import { createHmac } from 'node:crypto';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { constants, zstdCompressSync } from 'node:zlib';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { RemoteHistory } from '../../../src/client/backups/remote/remote-history.ts';
+import { StorageSpace } from '../../../src/client/backups/remote/space.ts';
 import { chooseEntry, readCatalogue } from '../../../src/client/history/catalogue.ts';
 import { type Chunk, ChunkTable } from '../../../src/client/history/format/chunk-table.ts';
 import { chunksOf, type ItemChunk } from '../../../src/client/history/format/manifest.ts';
-import { decodeRoot, encodeRoot } from '../../../src/client/history/format/parts.ts';
+import { decodeRoot, encodeRoot, partsOf } from '../../../src/client/history/format/parts.ts';
 import { begin, setupsOf } from '../../../src/client/history/history.ts';
 import { ManifestReader } from '../../../src/client/history/manifest-reader.ts';
 import { readChunks } from '../../../src/client/history/read-chunks.ts';
 import { planSweep } from '../../../src/client/history/writer/sweep.ts';
 import { nodePrimitives } from '../../../src/client/platforms/node/history/primitives.ts';
 import { fail } from '../../../src/protocol/base/errors.ts';
-import { contentOf, digestOf, type Given, KEY, MIB, NEW_KEY, noise, restored, Site } from './site.ts';
+import { absent, contentOf, digestOf, type Given, KEY, MIB, NEW_KEY, noise, restored, Site } from './site.ts';
 
 const page = (seed: number): Buffer => Buffer.from(noise(seed, 4096).toString('hex'));
 const range = (count: number, from = 0): number[] => Array.from({ length: count }, (_, at) => from + at);
@@ -155,6 +159,30 @@ it('a restore downloads each block of a database about once', async () => {
   expect(downloadedBytes).toBeLessThan(1.15 * site.bytes('packs/'));
 });
 
+it('a check downloads each block about once, although each snapshot has other chunks of it', async () => {
+  const site = new Site();
+  const phone = site.device();
+  const seeds = range(512);
+  for (const day of range(6)) {
+    for (let at = day; at < seeds.length; at += 32) seeds[at] = -1 - at;
+    await phone.backup([databaseOf(seeds)]);
+  }
+  let downloadedBytes = 0;
+  const onProgress = (progress: { downloadedBytes: number }) => ({ downloadedBytes } = progress);
+  expect((await site.device().check({ onProgress })).intact).toHaveLength(6);
+  // It also reads the index and the padding of each recent pack.
+  expect(downloadedBytes).toBeLessThan(1.5 * site.bytes());
+});
+
+it('the estimate of an upload counts a block once, and not for each of its chunks', async () => {
+  const site = new Site();
+  const { id } = await site.device().backup([databaseOf(range(64))]);
+  const { session, catalogue } = await inspect(site);
+  const { data } = databaseOf(range(64, 100));
+  const bytes = await new StorageSpace(session, catalogue).bytesToUpdate(id, 'db', data);
+  expect(bytes / data.length).toBeCloseTo(0.5, 1);
+});
+
 it.each([
   ['another position', { position: 1 }],
   ['fewer chunks', { count: 3 }],
@@ -218,6 +246,18 @@ it('the parts of a manifest are never in the block format', async () => {
   expect(() => decodeRoot(encodeRoot({ items, chunks }))).toThrow('no single DEFLATE chunk');
 });
 
+it('a snapshot opens although an earlier file has the content of a part of its manifest', async () => {
+  const empty = { name: 'empty '.repeat(20).trim(), data: new Uint8Array() };
+  const elsewhere = new Site();
+  await elsewhere.device().backup([empty]);
+  const [part] = partsOf((await inspect(elsewhere)).manifest);
+  const site = new Site();
+  const phone = site.device();
+  await phone.backup([{ name: 'sent', data: part!.data }]);
+  const { id } = await phone.backup([empty]);
+  expect(await site.restored(id)).toEqual(contentOf([empty]));
+});
+
 it.each([0, 17, 31, 39])('the sweep takes a pack in which only chunk %i is deleted data', async (deleted) => {
   const site = new Site();
   await site.device().backup([databaseOf(range(40))]);
@@ -242,6 +282,31 @@ it('a pack is compacted once most chunks of its blocks are unused', async () => 
   expect((await inspect(site)).manifest.chunks.packs).not.toContain(pack);
 });
 
+it('a backup keeps no chunk in memory that it has copied to another pack', async () => {
+  setFlagsFromString('--expose-gc');
+  const collectGarbage = runInNewContext('gc');
+  const site = new Site();
+  const data = Buffer.alloc(24 * MIB);
+  for (let at = 0; at < data.length; at += 8192) data.write(String(at), at);
+  const item = { name: 'db', inPlace: true, version: '1', data };
+  await site.device().backup([item]);
+  const [{ pack }] = (await inspect(site)).rowsOf('db') as [ItemChunk];
+  site.objects.set(`intents/${pack}.${'0'.repeat(24)}`, new Uint8Array());
+  function usedBytes(): number {
+    // The second collection waits until the first has freed its buffers.
+    for (const _ of [1, 2]) collectGarbage();
+    return process.memoryUsage().arrayBuffers;
+  }
+  const bytesBefore = usedBytes();
+  let bytesAtUpload: number | undefined;
+  const put: typeof site.storage.put = (...call) => {
+    bytesAtUpload ??= usedBytes();
+    return site.storage.put(...call);
+  };
+  await site.device({ storage: { ...site.storage, put } }).backup([absent(item)]);
+  expect(bytesAtUpload! - bytesBefore).toBeLessThan(data.length / 2);
+});
+
 it('a history keeps one stop record, for its current key, and none once it is empty', async () => {
   const site = new Site();
   const stopRecords = () => site.names('snapshots/').filter((name) => !site.records().includes(name));
@@ -259,4 +324,12 @@ it('a history keeps one stop record, for its current key, and none once it is em
   expect(stopRecords()).not.toContain(first);
   await phone.deleteHistory({ keyId: (await phone.usage()).keyId });
   expect(site.names('snapshots/')).toEqual([]);
+});
+
+it('a storage that has only a stop record gets no marker when backups are turned off', async () => {
+  const site = new Site();
+  await site.device().backup([]);
+  for (const name of [...site.records(), ...site.names('manifests/')]) site.objects.delete(name);
+  await new RemoteHistory({ storage: site.storage, key: KEY }, undefined, {}).markTurnedOff();
+  expect(site.names('floors/')).toEqual([]);
 });

@@ -2,7 +2,7 @@
 
 import type { Catalogue } from '../../history/catalogue.ts';
 import type { Entry } from '../../history/entry.ts';
-import { ChunkIndex } from '../../history/format/chunk-table.ts';
+import { ChunkIndex, storedBytesOf } from '../../history/format/chunk-table.ts';
 import { chunkBytesOf, chunksOf } from '../../history/format/manifest.ts';
 import { Collector } from '../../history/prune/collector.ts';
 import { activePins, PIN_DAYS } from '../../history/prune/pins.ts';
@@ -51,7 +51,7 @@ export class StorageSpace {
     let storedBytes = 0;
     for (const chunk of manifest && item ? chunksOf(manifest, item) : []) {
       stored.add(chunk);
-      storedBytes += chunk.length;
+      storedBytes += storedBytesOf(chunk);
     }
     let changedBytes = 0;
     for await (const pages of splitInto(new Uint8Array(chunkBytesOf(true)), content, this.#session.signal)) {

@@ -170,7 +170,8 @@ export class ManifestBuilder {
     })) {
       const { inPlace = false, compress = true } = wanted.get(chunk) as Item;
       const moved = content && (await this.#chunks.store(content, { inPlace, compress }));
-      this.#moved.set(String(chunk.hash), moved);
+      // Copy the hash. In Node it lies in the buffer pool, and would keep the chunks beside it in memory.
+      this.#moved.set(String(chunk.hash), moved && new Uint8Array(moved));
       if (content !== undefined) free(content);
     }
     await this.#chunks.flush();

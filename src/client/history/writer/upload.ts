@@ -1,6 +1,6 @@
 /** Stores all chunks of a snapshot: those of its items, and those of its manifest's parts. */
 import type { Catalogue } from '../catalogue.ts';
-import { type Chunk, ChunkTable } from '../format/chunk-table.ts';
+import { type Chunk, ChunkTable, needsBlockFormat } from '../format/chunk-table.ts';
 import type { Keyring } from '../format/epoch.ts';
 import { LARGE_CHUNK_BYTES, type Manifest, type StoredItem } from '../format/manifest.ts';
 import { partsOf } from '../format/parts.ts';
@@ -134,7 +134,9 @@ export class Upload {
       for (let at = 0; at < data.length; at += LARGE_CHUNK_BYTES) {
         const content = data.subarray(at, at + LARGE_CHUNK_BYTES);
         const hash = await this.#session.hash(this.#session.setup.keys.current, content);
-        chunks.add(this.#reusable.find(hash) ?? (await this.#storePart(hash, content)));
+        const found = this.#reusable.find(hash);
+        // Readers refuse a part in the block format. (Attack: a stranger sends a file with the content of a part.)
+        chunks.add(found && !needsBlockFormat(found) ? found : await this.#storePart(hash, content));
       }
     }
     await this.#packer.flush(chunks);
