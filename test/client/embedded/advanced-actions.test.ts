@@ -1,8 +1,18 @@
-/** Tests secrets, contacts and reset orders through the embedded interface. */
+/** Tests secrets, contacts, reset orders and an app's own key through the embedded interface. */
+import { randomUUID } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { expect, it, vi } from 'vitest';
 import { generateKey } from '../../../src/client/index.ts';
+import { openHistory, serverStorage } from '../../../src/client/platforms/node/history/main.ts';
+import { nodePrimitives } from '../../../src/client/platforms/node/history/primitives.ts';
 import { DAY_MS } from '../../../src/protocol/base/durations.ts';
+import { digestsOf } from '../../native/scenario.ts';
+import { newFolder } from '../history/samples.ts';
+import { contentOf, MIB } from '../history/site.ts';
 import { Person, Phone } from './phone.ts';
+import { SERVER, withServer } from './server.ts';
 import { trustStaffOf } from './staff.ts';
 
 const DONE = { kind: 'done' };
@@ -102,4 +112,37 @@ it('`turnOn` takes a key that the app already has', async () => {
   const key = generateKey();
   expect(await person.call('turnOn', { passcode: person.passcode, key })).toMatchObject(DONE);
   expect(await (await person.phone.fleet.connect('alice')).recover(person.passcode)).toMatchObject({ key });
+});
+
+/** Returns a SQLite file of about 700 kB. */
+function databaseWithMessages(): Uint8Array {
+  const path = join(newFolder(), 'app.db');
+  using database = new DatabaseSync(path);
+  database.exec(`CREATE TABLE messages AS
+    WITH RECURSIVE ids(id) AS (SELECT 1 UNION ALL SELECT id + 1 FROM ids LIMIT 20000)
+    SELECT id, 'message ' || hex(randomblob(8)) AS text FROM ids`);
+  return readFileSync(path);
+}
+
+it('the script restores a database and a file that Node has compressed with Zstandard', async () => {
+  const person = new Person(new Phone(), randomUUID());
+  await person.open();
+  const key = generateKey();
+  await person.call('turnOn', { passcode: person.passcode, key });
+  const items = [
+    { name: 'app.db', inPlace: true, data: databaseWithMessages() },
+    { name: 'media/notes.txt', data: Buffer.alloc(1_100_000, 'a line of text\n') },
+  ];
+  const fetch = withServer(() => expect.unreachable('a history without a vault asks no fleet'));
+  const storage = serverStorage({ url: SERVER, headers: () => ({ user: person.user }), fetch });
+  const blockSizes: number[] = [];
+  function compressZstd(block: Uint8Array) {
+    blockSizes.push(block.length);
+    return nodePrimitives.compressZstd!(block);
+  }
+  await openHistory({ storage, key, primitives: { compressZstd } }).backup(items, { marks: [randomUUID()] });
+  expect(blockSizes).toEqual(expect.arrayContaining([32 * 8192, MIB]));
+
+  expect(await person.backups.call('backups.restore')).toMatchObject(DONE);
+  expect(digestsOf(person)).toEqual(contentOf(items));
 });

@@ -13,8 +13,11 @@ function ecdhOf(scalar: Uint8Array) {
 
 const SPKI_HEADER = Buffer.from('3059301306072a8648ce3d020106082a8648ce3d030107034200', 'hex');
 
+/** Like the phones' own, they have no Zstandard. */
 export const primitives: NativePrimitives = {
-  ...nodePrimitives,
+  hmac: nodePrimitives.hmac,
+  encrypt: nodePrimitives.encrypt,
+  decrypt: nodePrimitives.decrypt,
   deflate: (data) => deflateRawSync(data, { level: 1 }),
   inflate: (data, maxOutputLength) => inflateRawSync(data, { maxOutputLength }),
   sha256: (data) => hash('sha256', data, 'buffer'),
