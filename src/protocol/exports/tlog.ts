@@ -20,19 +20,21 @@ export {
   wholeTree,
 } from '../tlog/cosignature-format.ts';
 export {
-  consistencyProof,
-  type HashReader,
-  inclusionProof,
   isSubtree,
   LEAF_BYTES_MAX,
   leafHash,
-  MemoryTree,
   nodeHash,
   type Subtree,
-  subtreeProof,
-  treeRoot,
   verifyConsistency,
   verifyInclusion,
   verifySubtree,
 } from '../tlog/merkle.ts';
+export {
+  consistencyProof,
+  type HashReader,
+  inclusionProof,
+  MemoryTree,
+  subtreeProof,
+  treeRoot,
+} from '../tlog/merkle-tree.ts';
 export { formatProof, parseProof } from '../tlog/proof.ts';

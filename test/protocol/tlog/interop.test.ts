@@ -10,15 +10,13 @@ import { HoldfastError } from '../../../src/protocol/base/errors.ts';
 import * as v from '../../../src/protocol/base/schema.ts';
 import { checkpointText, parseCheckpoint } from '../../../src/protocol/tlog/checkpoint.ts';
 import { cosign, cosignatureTime } from '../../../src/protocol/tlog/cosignature.ts';
+import { leafHash, verifyConsistency, verifyInclusion } from '../../../src/protocol/tlog/merkle.ts';
 import {
   consistencyProof,
   inclusionProof,
-  leafHash,
   MemoryTree,
   treeRoot,
-  verifyConsistency,
-  verifyInclusion,
-} from '../../../src/protocol/tlog/merkle.ts';
+} from '../../../src/protocol/tlog/merkle-tree.ts';
 import { formatNote, isSignedBy, parseNote, signNote } from '../../../src/protocol/tlog/note.ts';
 import { parseVkey } from '../../../src/protocol/tlog/vkey.ts';
 import { newTiles, tileBytes, tilePath, tileReader } from '../../../src/transparency/tiles/tile.ts';

@@ -7,17 +7,19 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { toHex } from '../../../src/protocol/base/bytes.ts';
 import {
-  consistencyProof,
-  inclusionProof,
   LEAF_BYTES_MAX,
   leafHash,
-  MemoryTree,
   nodeHash,
-  subtreeProof,
-  treeRoot,
   verifyConsistency,
   verifyInclusion,
 } from '../../../src/protocol/tlog/merkle.ts';
+import {
+  consistencyProof,
+  inclusionProof,
+  MemoryTree,
+  subtreeProof,
+  treeRoot,
+} from '../../../src/protocol/tlog/merkle-tree.ts';
 import {
   encodeEntries,
   newTiles,

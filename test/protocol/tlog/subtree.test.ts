@@ -2,13 +2,8 @@
 import { createHash } from 'node:crypto';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import {
-  isSubtree,
-  MemoryTree,
-  type SubtreeClaim,
-  subtreeProof,
-  verifySubtree,
-} from '../../../src/protocol/tlog/merkle.ts';
+import { isSubtree, type SubtreeClaim, verifySubtree } from '../../../src/protocol/tlog/merkle.ts';
+import { MemoryTree, subtreeProof } from '../../../src/protocol/tlog/merkle-tree.ts';
 
 const sha256 = (...parts: Uint8Array[]): Uint8Array =>
   new Uint8Array(createHash('sha256').update(Buffer.concat(parts)).digest());

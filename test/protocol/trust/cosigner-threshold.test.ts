@@ -12,7 +12,7 @@ import type { Id } from '../../../src/protocol/base/bytes.ts';
 import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { verifyP256 } from '../../../src/protocol/registration/unlock.ts';
 import { cosign } from '../../../src/protocol/tlog/cosignature.ts';
-import { consistencyProof } from '../../../src/protocol/tlog/merkle.ts';
+import { consistencyProof } from '../../../src/protocol/tlog/merkle-tree.ts';
 import { formatNote, parseNote } from '../../../src/protocol/tlog/note.ts';
 import { formatProof, parseProof } from '../../../src/protocol/tlog/proof.ts';
 import { makeBundle } from '../../../src/protocol/trust/bundle.ts';

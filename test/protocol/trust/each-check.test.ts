@@ -4,7 +4,7 @@ import { type Id, idFromBytes } from '../../../src/protocol/base/bytes.ts';
 import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import type { EntryFleet, FleetEntry } from '../../../src/protocol/fleet/entry.ts';
 import { ALGORITHMS } from '../../../src/protocol/tlog/cosignature.ts';
-import { consistencyProof, treeRoot } from '../../../src/protocol/tlog/merkle.ts';
+import { consistencyProof, treeRoot } from '../../../src/protocol/tlog/merkle-tree.ts';
 import { isNewer, rankOf } from '../../../src/protocol/trust/bundle-rank.ts';
 import { checkNodeSignatures } from '../../../src/protocol/trust/entry-checks.ts';
 import {

@@ -3,7 +3,7 @@
  * another view.
  */
 import { describe, expect, test } from 'vitest';
-import { consistencyProof } from '../../../src/protocol/tlog/merkle.ts';
+import { consistencyProof } from '../../../src/protocol/tlog/merkle-tree.ts';
 import { compareViews, formatSeen, parseSeen, type Seen } from '../../../src/protocol/trust/seen.ts';
 import { requireTrusted } from '../../../src/protocol/trust/verdict.ts';
 import { verifyBundle } from '../../../src/protocol/trust/verify.ts';

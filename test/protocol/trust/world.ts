@@ -24,7 +24,8 @@ import {
 import { signWithUnlock, verifyP256 } from '../../../src/protocol/registration/unlock.ts';
 import { checkpointText } from '../../../src/protocol/tlog/checkpoint.ts';
 import { cosign } from '../../../src/protocol/tlog/cosignature.ts';
-import { inclusionProof, leafHash, MemoryTree, treeRoot } from '../../../src/protocol/tlog/merkle.ts';
+import { leafHash } from '../../../src/protocol/tlog/merkle.ts';
+import { inclusionProof, MemoryTree, treeRoot } from '../../../src/protocol/tlog/merkle-tree.ts';
 import { formatNote, type NoteSignature, signNote } from '../../../src/protocol/tlog/note.ts';
 import { formatProof } from '../../../src/protocol/tlog/proof.ts';
 import { type Bundle, makeBundle } from '../../../src/protocol/trust/bundle.ts';

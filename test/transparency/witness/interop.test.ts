@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { toBase64 } from '../../../src/protocol/base/base64.ts';
 import { verifyP256 } from '../../../src/protocol/registration/unlock.ts';
 import { openCheckpoint } from '../../../src/protocol/tlog/checkpoint.ts';
-import { consistencyProof, inclusionProof } from '../../../src/protocol/tlog/merkle.ts';
+import { consistencyProof, inclusionProof } from '../../../src/protocol/tlog/merkle-tree.ts';
 import { formatProof } from '../../../src/protocol/tlog/proof.ts';
 import { parseVkey, type Vkey } from '../../../src/protocol/tlog/vkey.ts';
 import { makeBundle } from '../../../src/protocol/trust/bundle.ts';

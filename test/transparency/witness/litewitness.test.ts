@@ -1,7 +1,7 @@
 /** litewitness cosigns our running log as a cosigner. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { verifyP256 } from '../../../src/protocol/registration/unlock.ts';
-import { inclusionProof } from '../../../src/protocol/tlog/merkle.ts';
+import { inclusionProof } from '../../../src/protocol/tlog/merkle-tree.ts';
 import { formatProof } from '../../../src/protocol/tlog/proof.ts';
 import { makeBundle } from '../../../src/protocol/trust/bundle.ts';
 import { verifyBundle } from '../../../src/protocol/trust/verify.ts';

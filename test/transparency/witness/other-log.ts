@@ -3,13 +3,8 @@ import { generateKeyPairSync, sign } from 'node:crypto';
 import { toBase64 } from '../../../src/protocol/base/base64.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
 import { checkpointText } from '../../../src/protocol/tlog/checkpoint.ts';
-import {
-  consistencyProof,
-  leafHash,
-  MemoryTree,
-  type Subtree,
-  treeRoot,
-} from '../../../src/protocol/tlog/merkle.ts';
+import { leafHash, type Subtree } from '../../../src/protocol/tlog/merkle.ts';
+import { consistencyProof, MemoryTree, treeRoot } from '../../../src/protocol/tlog/merkle-tree.ts';
 import { formatNote, signNote } from '../../../src/protocol/tlog/note.ts';
 import { makeVkey, NOTE_KEY } from '../../../src/protocol/tlog/vkey.ts';
 import { formatAddCheckpoint } from '../../../src/transparency/witness/cosigner/add-checkpoint.ts';

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
-import { leafHash, MemoryTree } from '../../../src/protocol/tlog/merkle.ts';
+import { leafHash } from '../../../src/protocol/tlog/merkle.ts';
+import { MemoryTree } from '../../../src/protocol/tlog/merkle-tree.ts';
 import { type Tile, tilePath } from '../../../src/transparency/tiles/tile.ts';
 import { Files } from '../../../src/transparency/witness/files.ts';
 import {

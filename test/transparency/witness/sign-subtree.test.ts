@@ -8,7 +8,7 @@ import { Agent, request } from 'undici';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { toHex } from '../../../src/protocol/base/bytes.ts';
 import { cosignatureTime } from '../../../src/protocol/tlog/cosignature.ts';
-import { subtreeProof, treeRoot } from '../../../src/protocol/tlog/merkle.ts';
+import { subtreeProof, treeRoot } from '../../../src/protocol/tlog/merkle-tree.ts';
 import {
   formatNote,
   type Note,

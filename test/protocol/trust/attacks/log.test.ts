@@ -6,7 +6,7 @@
 import { describe, expect, test } from 'vitest';
 import { DAY_MS } from '../../../../src/protocol/base/durations.ts';
 import { cosign } from '../../../../src/protocol/tlog/cosignature.ts';
-import { consistencyProof } from '../../../../src/protocol/tlog/merkle.ts';
+import { consistencyProof } from '../../../../src/protocol/tlog/merkle-tree.ts';
 import { formatNote, parseNote } from '../../../../src/protocol/tlog/note.ts';
 import { parseProof } from '../../../../src/protocol/tlog/proof.ts';
 import { makeBundle } from '../../../../src/protocol/trust/bundle.ts';
