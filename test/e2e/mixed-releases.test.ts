@@ -155,6 +155,8 @@ describe(`a fleet of ${LAST_RELEASE.version}`, () => {
     await deposit('without-1', 2);
     await startNew(1);
     for (const first of [1, 2]) await recover('before', first);
+    // Neither an old member nor an old coordinator is taken for one that reports no change.
+    for (const first of [1, 2]) expect(await (await device('before', first)).poll()).toBe('unsupported');
     await deposit('by-new', 1);
     await deposit('by-old', 2);
     for (const user of ['by-new', 'by-old']) for (const first of [1, 3]) await recover(user, first);
@@ -201,6 +203,7 @@ describe(`a fleet of ${LAST_RELEASE.version}`, () => {
     await stop(2);
     await startNew(2);
     for (const user of deposited.keys()) await recover(user, 2);
+    await expect.poll(async () => (await device('before', 2)).poll(), { timeout: 60_000 }).toHaveLength(3);
   }, 600_000);
 
   test("its CLI backs up and restores with today's nodes", async () => {

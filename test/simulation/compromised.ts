@@ -124,6 +124,7 @@ export class Compromised {
         );
       }
       case 'wait':
+      case 'poll':
       case 'owners':
         return 'behave';
       case 'lock': {

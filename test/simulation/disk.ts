@@ -2,10 +2,10 @@
 
 import { proofOf } from '../../src/node/core/store/row.ts';
 import type { Store } from '../../src/node/core/store/store.ts';
-import type { Id } from '../../src/protocol/base/bytes.ts';
+import { type Id, utf8 } from '../../src/protocol/base/bytes.ts';
 import type { Proof, SlotRecord } from '../../src/protocol/quorum/record.ts';
 import { decodeMessage } from '../../src/protocol/statements/message.ts';
-import type { Signed } from '../../src/protocol/statements/signed.ts';
+import { hash, type Signed } from '../../src/protocol/statements/signed.ts';
 import type { Life } from './life.ts';
 import type { Node } from './node.ts';
 import type { Simulation } from './simulation.ts';
@@ -58,6 +58,8 @@ export function storePort({ checks, eventLog, machines }: Simulation, node: Node
           ? record
           : { ...record, history: machines.history(record.history) };
       }),
+    digest: (slots) =>
+      life.port('load', () => hash(utf8(JSON.stringify(slots.map((slot) => disk.records.get(slot)))))),
     save: (slot, record, dueMs) =>
       life.port('save', () => {
         const [before] = disk.records.get(slot)?.history ?? [];

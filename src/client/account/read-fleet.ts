@@ -25,8 +25,8 @@ import { isForDeveloper, problemOf } from './results.ts';
 export interface RefreshOptions {
   readonly signal: AbortSignal | undefined;
   readonly isThorough?: boolean;
-  /** Allows the saved fleet keys to be used. Set it only if no change follows. */
-  readonly mayKeepKeys?: boolean;
+  /** Allows the saved fleet keys to be used, and a poll in place of a reading. Set it only if no change follows. */
+  readonly isRoutine?: boolean;
   /** A key that is being unlocked. The fleet's methods are checked with it too. */
   readonly unlocking?: string;
   readonly onOverview?: ((overview: Overview) => void) | undefined;
@@ -126,7 +126,7 @@ async function carryOverKeys({ device, vault, reading }: FleetContext): Promise<
  * that only those list.
  */
 async function readWithCurrentFleets(device: Device, options: RefreshOptions): Promise<FleetContext> {
-  const vault = await device.session.vault(options.signal, options.mayKeepKeys);
+  const vault = await device.session.vault(options.signal, options.isRoutine);
   try {
     const context = await readThrough(vault, device, options);
     if (!vault.learned?.isOutdated) return context;
@@ -140,7 +140,7 @@ async function readWithCurrentFleets(device: Device, options: RefreshOptions): P
 async function readThrough(
   vault: Vault,
   device: Device,
-  { signal, isThorough, onOverview, unlocking }: RefreshOptions,
+  { signal, isThorough, isRoutine, onOverview, unlocking }: RefreshOptions,
 ): Promise<FleetContext> {
   const { ownChanges, resetHandle, interrupted = [] } = device.notes;
   const last = fleetReadingIn(device.notes);
@@ -153,6 +153,7 @@ async function readThrough(
     keys: [...new Set(backupKeysIn([...(device.keys?.filter(isCandidate) ?? []), { key: unlocking }]))],
     knownOwner: active && publicKeyIn(active),
     isThorough,
+    mayPoll: isRoutine,
     onOverview,
     signal,
   });

@@ -108,7 +108,7 @@ export class AccountRunner {
       const { clock, problem } = device.session;
       const isDue = device.isRefreshDue && when !== 'never' && (when !== 'unless failed' || !problem);
       if (when === 'always' || isDue || (when === 'for backup' && device.followsStorage))
-        await refresh(device, { signal, mayKeepKeys: true }).catch(unlessForDeveloper);
+        await refresh(device, { signal, isRoutine: true }).catch(unlessForDeveloper);
       else if (clock() - (device.notes.seenMs ?? 0) > CLOCK_NOTE_MS) await device.note({ seenMs: clock() });
       await then?.(device);
       return device;

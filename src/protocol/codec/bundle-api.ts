@@ -8,7 +8,7 @@
  *   GET  /v1/live?nonce=      what this node runs and serves, now
  */
 import * as v from '../base/schema.ts';
-import { nodeStatementJson } from './client-api.ts';
+import { nodeStatementJson } from './api-parts.ts';
 import { id } from './values.ts';
 
 /** The HTTP header by which a client names the bundle that it has: SHA-256 in hex, zeros for none. */

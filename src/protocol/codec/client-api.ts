@@ -10,11 +10,19 @@
 import { type Code, HoldfastError } from '../base/errors.ts';
 import * as v from '../base/schema.ts';
 import type { Replies } from '../quorum/coordinator/gather.ts';
-import type { Refusal } from '../quorum/requests.ts';
+import {
+  codeName,
+  EVENTS_LENGTH_MAX,
+  evidence,
+  nodeStatementJson,
+  readRefusal,
+  refusalJson,
+  registration,
+  requestBody,
+} from './api-parts.ts';
 import { isKnown } from './known-codes.ts';
 import {
   assertion,
-  binary,
   cancelled,
   checked,
   confirmed,
@@ -24,21 +32,15 @@ import {
   owners,
   point,
   provenRegistration,
-  REGISTRATION_BYTES_MAX,
   recoveryMethodId,
-  signed,
   signedStatement,
   votes,
   withdrawals,
 } from './values.ts';
 import { WIRE_NAMES } from './wire-names.ts';
 
-/** Maximum length of an access token, which is a JWT. */
-export const ACCESS_TOKEN_LENGTH_MAX = 4096;
 /** Maximum length of a public request. An activation with all votes takes less than half of it. */
 export const PUBLIC_BODY_BYTES_MAX = 64 * 1024;
-/** Maximum length of an account's event feed from one node, as text. */
-export const EVENTS_LENGTH_MAX = 192 * 1024;
 
 /**
  * The `Accept` value of a client that can verify the key chains of replacement HSM tokens. `Accept` is used because
@@ -53,16 +55,6 @@ export const ACCEPTS_CHAINS = 'application/json; chains=1';
 const caller = { way: recoveryMethodId, clientKey: point };
 /** Adds a client/request statement, which the client key signs. */
 export const authorised = { ...caller, request: signedStatement };
-
-export const registration = binary(REGISTRATION_BYTES_MAX);
-
-type Members = Readonly<Record<string, v.Schema>>;
-type BodyJson<E extends Members> = ReturnType<typeof v.strictObject<E>>;
-
-export const requestBody = <const E extends Members>(
-  members: E,
-): v.Schema<v.Renamed<v.Output<BodyJson<E>>, typeof WIRE_NAMES>, v.Input<BodyJson<E>>> =>
-  v.renamed(WIRE_NAMES, v.strictObject(members));
 
 /**
  * The requests of clients. `activate`, `confirm` and `cancel` carry statements with their own signatures, so
@@ -102,7 +94,6 @@ export type PublicOperation = keyof typeof requests;
 export const publicOperations = Object.keys(requests) as readonly PublicOperation[];
 export type RequestOf<Op extends PublicOperation> = v.Output<(typeof requests)[Op]>;
 
-const codeName = v.pipe(v.string(), v.regex(/^[a-z][a-z0-9-]{0,63}$/));
 /**
  * Reads an unknown code of a later release as `unrecognised`. Otherwise one new code from one node would make the
  * client refuse the whole response, including the other nodes' replies.
@@ -112,44 +103,6 @@ const code = v.codec(
   v.transform((name): Code => (isKnown(name) ? name : 'unrecognised')),
   (known) => known,
 );
-const evidence = v.record(v.text(64), v.union([v.text(512), v.number(), v.boolean()]));
-const refusalJson = v.strictObject({
-  refused: codeName,
-  message: v.text(1024),
-  evidence: v.exactOptional(evidence),
-  /**
-   * For an attempt: the node's signed refusal. A client abandons an attempt number only for a signed refusal.
-   */
-  statement: v.exactOptional(signedStatement),
-});
-
-/**
- * Reads a refusal. An unknown error code becomes `unrecognised`, and the original code goes into the
- * evidence.
- */
-function readRefusal({ refused, ...rest }: v.Output<typeof refusalJson>): Refusal {
-  return isKnown(refused)
-    ? { refused, ...rest }
-    : { refused: 'unrecognised', ...rest, evidence: { ...rest.evidence, code: refused } };
-}
-
-export const refusal: v.Schema<Refusal> = v.codec(refusalJson, v.transform(readRefusal), (known) => known);
-
-/** {node, signed, signature}: one node's statement, as the node signed it. */
-export const nodeStatementJson = v.codec(
-  v.strictObject({ node: id, ...signed.entries }),
-  v.transform(({ node, signed: bytes, ...rest }): Replies['said'][number] => ({
-    node,
-    signed: { bytes, ...rest },
-  })),
-  ({ node, signed: { bytes, signature, chain } }) => ({
-    node,
-    signed: bytes,
-    signature,
-    ...(chain && { chain }),
-  }),
-);
-
 /** {node, refused, message, evidence}: one node's refusal. */
 const refused = v.codec(
   v.object({ node: id, ...refusalJson.entries }),

@@ -12,7 +12,7 @@ import {
   refusal,
   registration,
   requestBody,
-} from './client-api.ts';
+} from './api-parts.ts';
 import { helloReply, memory, proof } from './member-values.ts';
 import {
   assertion,
@@ -76,6 +76,7 @@ const peerRequestJson = v.variant('op', [
   }),
   v.strictObject({ op: v.literal('confirm'), confirmed }),
   v.strictObject({ op: v.literal('lock'), place }),
+  v.strictObject({ op: v.literal('poll'), place, nonce: binary(32) }),
   v.strictObject({ op: v.literal('hello'), hello: signedStatement, memory }),
 ]);
 export const peerRequest = v.renamed(WIRE_NAMES, peerRequestJson);

@@ -1,5 +1,6 @@
 /** The JSON bodies, headers and limits of a node's HTTP API. */
 
+export { ACCESS_TOKEN_LENGTH_MAX } from '../codec/api-parts.ts';
 export {
   BUNDLE_HEADER,
   bundleReceipt,
@@ -10,7 +11,6 @@ export {
 } from '../codec/bundle-api.ts';
 export {
   ACCEPTS_CHAINS,
-  ACCESS_TOKEN_LENGTH_MAX,
   type Envelope,
   envelope,
   errorBody,

@@ -62,6 +62,7 @@ export { medianTimeMs } from '../quorum/client/median-time.ts';
 export { type MissingNodes, missingForLock } from '../quorum/client/missing-nodes.ts';
 export { fetchHasOwner, fetchOwners } from '../quorum/client/owners.ts';
 export { fetchNonces, type RecoveredByPasskey, recoverWithAssertion } from '../quorum/client/passkey.ts';
+export { fetchPoll, type PollReport } from '../quorum/client/poll.ts';
 export { guessesLeft, type Recovered, recover } from '../quorum/client/recover.ts';
 export {
   failWithCause,

@@ -5,5 +5,6 @@ export { type AttemptOutcome, coordinateAttempt } from '../quorum/coordinator/at
 export { coordinateConfirm } from '../quorum/coordinator/confirm.ts';
 export { coordinateLock } from '../quorum/coordinator/lock.ts';
 export { eventsMatcher, type QuorumRequest } from '../quorum/coordinator/match-reply.ts';
+export { coordinatePoll, isPoll } from '../quorum/coordinator/poll.ts';
 export { coordinateQuorum } from '../quorum/coordinator/quorum.ts';
 export { coordinateStatus } from '../quorum/coordinator/status.ts';

@@ -84,6 +84,8 @@ interface Effects {
   sign: { bytes: Uint8Array; result: Uint8Array };
   /** Reads the slot's history from this member's store, newest first. */
   history: { slot: Id; result: readonly SlotEvent[] };
+  /** Reads the counters of `slot`, and a digest of the stored records of `slots`. It opens and changes no record. */
+  peek: { slot: Id; slots: readonly Id[]; result: { readonly counters: Counters; readonly records: Id } };
   /**
    * Returns the highest commit sequence that this member has seen in another member's votes. With the id from
    * `startsId`, returns the highest one in that member's starts.

@@ -80,6 +80,8 @@ export type MemberRequest =
   | { readonly op: 'confirm'; readonly confirmed: Confirmed }
   | { readonly op: 'cancel'; readonly place: SlotAddress; readonly cancelled: Cancelled }
   | { readonly op: 'lock'; readonly place: SlotAddress }
+  /** Asks for a digest of the account's state. It names no caller, because the reply contains no record or event. */
+  | { readonly op: 'poll'; readonly place: SlotAddress; readonly nonce: Uint8Array }
   /** `memory`: all statements that the sender remembers of the others (member/rollback.ts). */
   | { readonly op: 'hello'; readonly hello: Signed; readonly memory: readonly Signed[] };
 
@@ -188,3 +190,5 @@ export interface Member extends TenantRules {
  * for it (coordinator/quorum-first.ts).
  */
 export const FROM_QUORUM = 0xffff_fffe;
+/** A client sends this as the generation of a status request to get each member's `node/poll` (coordinator/poll.ts). */
+export const FOR_POLL = 0xffff_fffd;

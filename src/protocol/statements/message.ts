@@ -145,6 +145,8 @@ const shapes = {
   },
   /** SHA-256 of the JSON text of the account's recent events, as this member recorded them. */
   'node/events': { account: id, nonce, events: id },
+  /** The counters of a passcode. `state` changes with them, and with each record of the account at this member. */
+  'node/poll': { slot: id, nonce, generation: u32, tried: u32, cleared: u32, state: id },
   /**
    * The owner keys that decide about the slot's account at this member; none if nothing is active there. Members of
    * other fleets read this before they create the account. It names its time (seconds since 1970) and no nonce,

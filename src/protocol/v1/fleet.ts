@@ -8,7 +8,8 @@
 import type { Id } from '../base/bytes.ts';
 import { fail, type HoldfastError } from '../base/errors.ts';
 import * as v from '../base/schema.ts';
-import { authorised, registration as registrationBytes, requestBody } from '../codec/client-api.ts';
+import { registration as registrationBytes, requestBody } from '../codec/api-parts.ts';
+import { authorised } from '../codec/client-api.ts';
 import { parseEvents } from '../codec/events.ts';
 import { decodeText } from '../codec/json.ts';
 import { point, signedStatement } from '../codec/values.ts';

@@ -69,11 +69,12 @@ test('a backup reports a method that another device has added, until the person 
   expect((await laptop.run(checkKey)).risks).toEqual([]);
 });
 
-test('a backup of an unchanged account takes two requests', async () => {
+test('a backup of an unchanged account takes one request', async () => {
   const { laptop } = await setUp();
+  await laptop.run(checkKey);
   const before = laptop.phone.requests;
   await laptop.run(checkKey);
-  expect(laptop.phone.requests - before).toBe(2);
+  expect(laptop.phone.requests - before).toBe(1);
 });
 
 test('with a locked passcode, a backup is made only while something may open it, and the warning names that', async () => {

@@ -94,7 +94,8 @@ test('refresh does not download the fleet keys, but an action does', async () =>
   const phone = startPhone();
   fleet.requests = 0;
   await phone.refresh();
-  expect(fleet.requests).toBe(2);
+  await phone.refresh();
+  expect(fleet.requests).toBe(3 + 1);
   fleet.requests = 0;
   await phone.cancelPendingChanges();
   expect(fleet.requests).toBe(3 + 2 + 2);

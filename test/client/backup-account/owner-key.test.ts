@@ -82,13 +82,16 @@ test('the device reminds of the passcode, and offers a guess only while all are 
   expect(await reminder()).toMatchObject({ isUrgent: false, actions: ['unlock', 'dismiss'] });
 });
 
-test('a backup takes two requests, both before and after an unlock', async () => {
+test('a backup takes one request, both before and after an unlock', async () => {
   const { laptop, passcode } = await turnedOn();
   await laptop.account.unlock({ passcode });
-  laptop.restart();
-  const before = laptop.requests;
-  await laptop.account.refresh();
-  expect(laptop.requests - before).toBe(2);
+  for (const restarts of [false, true]) {
+    if (restarts) laptop.restart();
+    await laptop.account.refresh();
+    const before = laptop.requests;
+    await laptop.account.refresh();
+    expect(laptop.requests - before).toBe(1);
+  }
 });
 
 test('with a locked passcode and no other method, the device makes no backup, and can reset the account', async () => {

@@ -22,7 +22,7 @@ async function requestsOf(phone: Phone, call: 'refresh' | 'prepareBackup'): Prom
   return phone.requests;
 }
 
-test('refresh takes two requests for an unchanged account, however often it changed before', async () => {
+test('refresh takes one request for an unchanged account, and three while a change is pending', async () => {
   const { world, phone, other } = await turnedOn();
   const pasts = [
     async () => undefined,
@@ -36,7 +36,8 @@ test('refresh takes two requests for an unchanged account, however often it chan
   for (const past of pasts) {
     await past();
     await phone.account.refresh();
-    expect(await requestsOf(phone, 'refresh')).toBe(2);
+    const isPending = kindsOf(phone.account.state).includes('pending-change');
+    expect(await requestsOf(phone, 'refresh')).toBe(isPending ? 3 : 1);
     expect(await requestsOf(phone, 'prepareBackup')).toBe(0);
   }
 });
@@ -64,13 +65,14 @@ test('health takes two requests while the passcode works, and agrees with the st
   expect((await vault.account.health(generateKey())).access).toEqual({ kind: 'replaced' });
 });
 
-test('refresh gets the status of an unchanged account from only a quorum of nodes', async () => {
+test('refresh gets the status of an unchanged account from only a quorum of nodes, and later only polls', async () => {
   const { phone } = await turnedOn();
-  await phone.account.refresh();
   const handle = vi.spyOn(MemoryNode.prototype, 'handle');
   onTestFinished(() => handle.mockRestore());
   await phone.account.refresh();
-  expect(handle.mock.calls.map(([{ op }]) => op)).toEqual(['status', 'status']);
+  await phone.account.refresh();
+  const polls = ['poll', 'poll', 'poll'];
+  expect(handle.mock.calls.map(([{ op }]) => op)).toEqual([...polls, 'status', 'status', ...polls]);
 });
 
 /** Leaves a change only at one node, as if another had missed it and the third one lied. */
@@ -98,7 +100,7 @@ test.for([0, 1, 2])(
     await other.account.unlock({ passcode: world.passcodes[0] as string });
     await phone.account.refresh();
     await knownOnlyTo(honest, world, () => other.account.reportLostDevice(world.newPasscode()));
-    expect(await requestsOf(phone, 'refresh')).toBeGreaterThan(2);
+    expect(await requestsOf(phone, 'refresh')).toBeGreaterThan(3);
   },
 );
 
@@ -124,13 +126,14 @@ test.for([0, 0.4, 1, 1.9])(
 
 test('a refresh is due after a failed or interrupted one, and after the profile has changed', async () => {
   const { world, phone } = await turnedOn();
+  await phone.account.refresh();
   phone.break('offline');
   await phone.account.refresh();
-  expect(await requestsOf(phone, 'prepareBackup')).toBe(2);
+  expect(await requestsOf(phone, 'prepareBackup')).toBe(1);
   await phone.call((account) => account.refresh(), { kind: 'kill', at: 1 });
-  expect(await requestsOf(phone, 'prepareBackup')).toBe(2);
+  expect(await requestsOf(phone, 'prepareBackup')).toBe(1);
   world.fleet.cause({ event: 'new fleet' });
-  expect(await requestsOf(phone, 'prepareBackup')).toBeGreaterThan(2);
+  expect(await requestsOf(phone, 'prepareBackup')).toBeGreaterThan(3);
   expect((await (await world.stranger()).account.planMove()).unmoved).toEqual([]);
 });
 

@@ -60,7 +60,7 @@ export class Account {
     return this.#deals[at];
   }
 
-  question(op: StatementRequest['op'], step: Step): StatementRequest {
+  question(op: Exclude<StatementRequest['op'], 'poll'>, step: Step): StatementRequest {
     const { registration } = this.deal(step.deal);
     const { digest, core } = registration;
     const element = pick(ELEMENTS, step.choice);

@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NO_ID, toId } from '../../../src/protocol/base/bytes.ts';
-import { EVENTS_LENGTH_MAX } from '../../../src/protocol/codec/client-api.ts';
+import { EVENTS_LENGTH_MAX } from '../../../src/protocol/codec/api-parts.ts';
 import { parseEvents } from '../../../src/protocol/codec/events.ts';
 import { medianTimeMs } from '../../../src/protocol/quorum/client/median-time.ts';
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';

@@ -122,6 +122,14 @@ export const LAYOUTS: Record<MessageType, Layout> = {
     ['nonce', 'nonce'],
     ['events', 'id'],
   ],
+  'node/poll': [
+    ['slot', 'id'],
+    ['nonce', 'nonce'],
+    ['generation', 'u32'],
+    ['tried', 'u32'],
+    ['cleared', 'u32'],
+    ['state', 'id'],
+  ],
   'node/owners': [
     ['slot', 'id'],
     ['owners', 'points'],
@@ -283,6 +291,15 @@ export const SAMPLES: { readonly [T in MessageType]: Message<T> } = {
     readmitted: 5,
   },
   'node/events': { ...head, account: idNamed('account'), nonce, events: idNamed('events') },
+  'node/poll': {
+    ...head,
+    slot: idNamed('slot'),
+    nonce,
+    generation: 3,
+    tried: 5,
+    cleared: 4,
+    state: idNamed('state'),
+  },
   'node/owners': {
     ...head,
     slot: idNamed('slot'),

@@ -9,8 +9,10 @@ import {
   coordinateAttempt,
   coordinateConfirm,
   coordinateLock,
+  coordinatePoll,
   coordinateQuorum,
   coordinateStatus,
+  isPoll,
   type QuorumRequest,
 } from '#protocol/coordinator';
 import {
@@ -58,13 +60,16 @@ export class Coordinator {
   }
 
   serve(body: PublicRequest, caller: Caller): Replies {
-    const { fleet, verify } = this.#self.member;
+    const { fleet, verify, now } = this.#self.member;
     switch (body.op) {
       case 'status': {
+        const request = { ...body, caller };
+        if (isPoll(request))
+          return this.#converse(coordinatePoll(fleet, verify, request, { ...TIMEOUTS, startMs: now.wallMs }));
         const record = this.#self.records.get(slotId(caller.place));
         const { activeRegistration, lock } = record ?? {};
         const replies = this.#converse(
-          coordinateStatus(fleet, verify, { ...body, caller }, record, TIMEOUTS, this.#self.id),
+          coordinateStatus(fleet, verify, request, record, TIMEOUTS, this.#self.id),
         );
         return { ...replies, ...(activeRegistration && { activeRegistration }), ...(lock && { lock }) };
       }

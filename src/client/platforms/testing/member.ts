@@ -2,9 +2,9 @@
  * A fleet member's HSM token and store, in memory. It performs the effects of the real protocol rules
  * (protocol/quorum/member) sequentially, so it needs no locks.
  */
-import type { Id } from '#protocol/base';
+import { type Id, systemRandom, toHex, utf8 } from '#protocol/base';
 import type { Effect, EffectKind, Machine, ResultOf, SlotRecord, SlotState } from '#protocol/member';
-import type { Signed } from '#protocol/statements';
+import { hash, type Signed } from '#protocol/statements';
 import { type Counters, NEW_COUNTERS, withVote } from '#protocol/votes';
 
 /** The effects that need keys or time. The others only read and write. */
@@ -12,6 +12,16 @@ export type TokenEffect = Extract<
   Effect,
   { kind: 'open' | 'evaluate' | 'sign' | 'rateLimit' | 'nonce' | 'spend' | 'verify' }
 >;
+
+const versions = new WeakMap<SlotRecord, string>();
+
+/** Returns a random name for a record. Each save stores a new object, so the name stands for its content. */
+function versionOf(record: SlotRecord | undefined): string {
+  if (record === undefined) return '';
+  const version = versions.get(record) ?? toHex(systemRandom(16));
+  versions.set(record, version);
+  return version;
+}
 
 export abstract class MemoryMember {
   counters = new Map<Id, Counters>();
@@ -50,6 +60,13 @@ export abstract class MemoryMember {
         return BigInt.asUintN(64, BigInt(`0x${effect.element}`));
       case 'history':
         return this.records.get(effect.slot)?.history ?? [];
+      case 'peek': {
+        const stored = effect.slots.map((slot) => versionOf(this.records.get(slot)));
+        return {
+          counters: this.counters.get(effect.slot) ?? NEW_COUNTERS,
+          records: hash(utf8(stored.join())),
+        };
+      }
       case 'lastSequence':
         return this.seen.get(effect.node) ?? 0n;
       case 'saveEvidence':

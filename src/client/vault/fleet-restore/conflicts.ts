@@ -3,8 +3,9 @@
  * releases never read.
  */
 import { type Id, utf8 } from '#protocol/base';
-import type { Conflict, Reconciled } from '#protocol/client';
-import { hash } from '#protocol/statements';
+import type { Conflict, Reconciled, SlotStatus } from '#protocol/client';
+import { hash, incarnationOf } from '#protocol/statements';
+import type { SiteToken } from '#protocol/votes';
 import type { PendingStore } from '../device-state/pending-store.ts';
 
 /**
@@ -34,4 +35,19 @@ export async function conflictsMember(
 ): Promise<{ readonly conflicts?: readonly Conflict[] }> {
   const { conflicts } = await loadReconciled(pendingStore, account).catch(() => NOT_RECONCILED);
   return conflicts.length > 0 ? { conflicts } : {};
+}
+
+export function successorsIn({ reports }: SlotStatus): readonly SiteToken[] {
+  return reports
+    .map(({ signer, as }) => ({ node: signer, incarnation: incarnationOf(as) }))
+    .filter(({ incarnation }) => incarnation > 0);
+}
+
+export const hasMet = ({ tokens }: Reconciled, token: SiteToken): boolean =>
+  tokens.some(({ node, incarnation }) => node === token.node && incarnation === token.incarnation);
+
+/** Tells whether this device has yet to compare its records with new HSM tokens, or to bring one of them back. */
+export function hasRecordsToSend(reconciled: Reconciled, status: SlotStatus): boolean {
+  if (successorsIn(status).some((token) => !hasMet(reconciled, token))) return true;
+  return reconciled.conflicts.some(({ state }) => state === 'missing');
 }

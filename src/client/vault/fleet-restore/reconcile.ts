@@ -22,14 +22,13 @@ import {
   type RecoveryMethodId,
   type Registration,
 } from '#protocol/registration';
-import { incarnationOf } from '#protocol/statements';
-import { isByLaterTokens, registrationOf, type SiteToken, sideOfRestore } from '#protocol/votes';
+import { isByLaterTokens, registrationOf, sideOfRestore } from '#protocol/votes';
 import { isSuccessorOf } from '../attachments/key-history.ts';
 import { saveKept } from '../device-state/kept-registration.ts';
 import type { PendingStore } from '../device-state/pending-store.ts';
 import { ignoreFleetFailure } from '../transport/fleet-failure.ts';
 import { cautious } from './cautious-store.ts';
-import { loadReconciled, NOT_RECONCILED } from './conflicts.ts';
+import { hasMet, hasRecordsToSend, loadReconciled, NOT_RECONCILED, successorsIn } from './conflicts.ts';
 import { keepRecord, loadRecord, type Reader, saveReconciled, slotAt } from './records.ts';
 import { restoreAfter } from './restore.ts';
 
@@ -71,23 +70,12 @@ function reconcileOnce(reader: Reader, status: SlotStatus): Promise<boolean> {
   return done;
 }
 
-function successorsIn({ reports }: SlotStatus): readonly SiteToken[] {
-  return reports
-    .map(({ signer, as }) => ({ node: signer, incarnation: incarnationOf(as) }))
-    .filter(({ incarnation }) => incarnation > 0);
-}
-
-const hasMet = ({ tokens }: Reconciled, token: SiteToken): boolean =>
-  tokens.some(({ node, incarnation }) => node === token.node && incarnation === token.incarnation);
-
 async function isDue(reader: Reader, status: SlotStatus): Promise<boolean> {
-  const successors = successorsIn(status);
-  if (successors.length === 0) return false;
+  if (successorsIn(status).length === 0) return false;
   const reconciled = await loadReconciled(reader.pendingStore, slotAt(reader, PASSCODE)).catch(
     () => NOT_RECONCILED,
   );
-  if (successors.some((token) => !hasMet(reconciled, token))) return true;
-  return reconciled.conflicts.some(({ state }) => state === 'missing') || isBehind(reader, status);
+  return hasRecordsToSend(reconciled, status) || isBehind(reader, status);
 }
 
 async function isBehind(reader: Reader, status: SlotStatus): Promise<boolean> {

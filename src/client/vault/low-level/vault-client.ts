@@ -17,6 +17,7 @@ import {
   type Input,
   type Objected,
   type Objector,
+  type PollReport,
   pushActivation,
   pushConfirmation,
   type Recovered,
@@ -122,6 +123,11 @@ export class VaultClient {
   /** @internal As `status`, with the limits of `fetchQuorumStatus`. */
   quorumStatus(method: RecoveryMethodId): Promise<SlotStatus> {
     return readSlotStatus(this.#at(method), fetchQuorumStatus);
+  }
+
+  /** @internal Asks each node for a digest of the account's state. */
+  async poll(): Promise<readonly PollReport[] | 'unsupported'> {
+    return this.run(PASSCODE, (await loadOnDemand()).fetchPoll);
   }
 
   /**

@@ -41,7 +41,7 @@ export interface Parts {
 
 export const timeOf = ({ seen }: SeenEvent): number => medianTimeMs(seen.map(({ timeMs }) => timeMs));
 
-export const readEvents = async ({ client }: Account): Promise<readonly SeenEvent[]> =>
+const readEvents = async ({ client }: Account): Promise<readonly SeenEvent[]> =>
   (await client.events(PASSCODE)).events;
 
 interface PartsOptions {

@@ -1,6 +1,6 @@
 /** Derives an account's key and passcode states from its passcode slot. All views of an account use this. Pure. */
 import { equalBytes } from '#protocol/base';
-import { guessesLeft } from '#protocol/client';
+import { credibleMax, guessesLeft, type Status } from '#protocol/client';
 import type { Registration } from '#protocol/registration';
 import { isStandIn } from '../passcode/encoding.ts';
 import type { KeyState } from '../results.ts';
@@ -19,6 +19,19 @@ export const namesOwnerKey =
 export function keyStateOf({ registration }: Slot, isOwn: IsOwn): KeyState {
   if (registration === undefined) return 'nothing';
   return isOwn(registration) ? 'current' : 'replaced';
+}
+
+/** Returns the highest value of a counter that lying nodes cannot have invented. */
+export function countIn(
+  { at, generation, reports: own }: Slot,
+  counter: 'tried' | 'cleared',
+  reports: readonly Pick<Status, 'generation' | 'tried' | 'cleared'>[] = own,
+): number {
+  const current = reports.filter((report) => report.generation === generation);
+  return credibleMax(
+    current.map((report) => report[counter]),
+    at.fleet,
+  );
 }
 
 /** Returns the guesses that are certainly left. */

@@ -22,6 +22,8 @@ export interface ReadOptions extends CallOptions {
   readonly resetHandle?: string | undefined;
   /** The owner key that this device uses, in hex. It counts as current if the nodes have lost every record that names one. */
   readonly knownOwner?: string | undefined;
+  /** @internal Polls the nodes first, and returns `previous` if none has changed. Set it only if no change follows. */
+  readonly mayPoll?: boolean | undefined;
   /** @internal Called with an overview built from the same responses, whenever all recovery methods are read. */
   readonly onOverview?: ((overview: Overview) => void) | undefined;
 }

@@ -100,6 +100,16 @@ export interface StorageReading {
   readonly isUnconfirmed?: true;
 }
 
+/** @internal What the nodes answered to a poll, just before the account was read. */
+export interface PollBaseline {
+  /** When that was, in milliseconds since 1970. */
+  readonly atMs: number;
+  /** A digest of the device's own inputs to the reading. */
+  readonly inputs: string;
+  /** The digest of the account's state at each node, by node id. Absent if a node does not support polls. */
+  readonly states?: Readonly<Record<string, string>>;
+}
+
 /** An account as its fleets, or its storage, showed it at one time. */
 export interface AccountReading extends StorageReading {
   /** The id of the account. */
@@ -108,6 +118,8 @@ export interface AccountReading extends StorageReading {
   readonly readAtMs: number;
   /** Lets the next read detect that nothing has changed. Absent unless one active fleet has the whole account. */
   readonly fingerprint?: string;
+  /** @internal Lets the next routine read detect with one request that nothing has changed. */
+  readonly poll?: PollBaseline;
   /** The owner keys of the backup keys with which the recovery methods were checked. */
   readonly checkedWith?: readonly string[];
   /** An opaque value that changes with each write to the passcode's slot, including its deletion. */

@@ -1,6 +1,9 @@
-/** Reads an account for `accountState`: with two requests if it is unchanged, and otherwise slot by slot. */
+/**
+ * Reads an account for `accountState`. A poll shows whether any node has changed. If so, two requests show whether
+ * the account has, and only then is it read slot by slot.
+ */
 import { type Id, isId, toHex, utf8 } from '#protocol/base';
-import { credibleMax, ownerOf, type SeenEvent } from '#protocol/client';
+import { ownerOf, type SeenEvent } from '#protocol/client';
 import { simulatedNodes } from '#protocol/fleet';
 import {
   CONTACTS,
@@ -13,7 +16,6 @@ import {
 import { hash } from '#protocol/statements';
 import { type Account, type BackupKey, inAllFleets, keeps, secretOf } from '../account.ts';
 import { readPendingReset } from '../deletion/start-over.ts';
-import { loadReconciled } from '../fleet-restore/conflicts.ts';
 import { groupChanges } from '../low-level/group-changes.ts';
 import { type PendingChange, pendingAnnouncements } from '../low-level/pending-changes.ts';
 import { isFleetFailure } from '../transport/fleet-failure.ts';
@@ -25,8 +27,9 @@ import {
   recoveryIdOf,
 } from './method-reading.ts';
 import { overviewOf } from './overview.ts';
-import { joinParts, type Part, type Parts, readEvents, readParts, timeOf } from './parts.ts';
-import { guessesLeftAt, hasFewGuesses, passcodeStateOf } from './passcode-state.ts';
+import { joinParts, type Part, type Parts, readParts, timeOf } from './parts.ts';
+import { countIn, guessesLeftAt, hasFewGuesses, passcodeStateOf } from './passcode-state.ts';
+import { pollIfUseful, reconciledOf, withBaseline } from './poll.ts';
 import type { ReadOptions } from './read-options.ts';
 import {
   type AccountReading,
@@ -48,11 +51,27 @@ const ownerIn = (slot: Slot | undefined): string | undefined =>
   slot?.registration && toHex(slot.registration.core.ownerKey);
 
 export async function takeReading(account: Account, options: ReadOptions): Promise<AccountReading> {
-  const { client, pendingStore } = account;
-  const { previous, isThorough, onOverview } = options;
   const readAtMs = account.clock();
+  const poll = await pollIfUseful(account, options);
+  if (poll?.unchanged)
+    return { ...poll.unchanged, readAtMs, conflicts: (await reconciledOf(account)).conflicts };
+
   const passcode = await readSlotFromQuorum(account, PASSCODE);
-  const events = await readEvents(account);
+  const feed = await account.client.events(PASSCODE);
+  const details = await detailsOf(passcode, feed.events, options);
+  // Load the conflicts last, because they are detected while the slots are read.
+  const reconciled = await reconciledOf(account);
+  const reading = { ...details, readAtMs, conflicts: reconciled.conflicts };
+  return poll ? withBaseline(reading, poll, { passcode, feed, reconciled }) : reading;
+}
+
+/** Returns the previous reading's details if the passcode and the events are unchanged. Otherwise reads each slot. */
+async function detailsOf(
+  passcode: Slot,
+  events: readonly SeenEvent[],
+  options: ReadOptions,
+): Promise<Details> {
+  const { previous, isThorough, onOverview } = options;
   const fingerprint = fingerprintOf(passcode, events, options);
   const keys = (options.keys ?? []).map(secretOf);
   const checkedWith = keys
@@ -62,15 +81,10 @@ export async function takeReading(account: Account, options: ReadOptions): Promi
   // without one of these keys.
   const isUnchanged =
     previous?.fingerprint === fingerprint && checkedWith.every((key) => previous.checkedWith?.includes(key));
-  const readDetails = async (): Promise<Details> => {
-    const found = await readParts(account, { events });
-    onOverview?.(await overviewOf(found));
-    return { ...(await describeParts(found, { keys, fingerprint }, options)), checkedWith };
-  };
-  const details = isUnchanged && !isThorough ? previous : await readDetails();
-  // Load the conflicts last, because they are detected while the slots are read.
-  const { conflicts } = await loadReconciled(pendingStore, client.slot(PASSCODE));
-  return { ...details, readAtMs, conflicts };
+  if (isUnchanged && !isThorough) return previous;
+  const found = await readParts(passcode.at, { events });
+  onOverview?.(await overviewOf(found));
+  return { ...(await describeParts(found, { keys, fingerprint }, options)), checkedWith };
 }
 
 type Details = Omit<AccountReading, 'readAtMs' | 'conflicts'>;
@@ -101,14 +115,6 @@ function fingerprintOf(
     [ownChanges, resetHandle],
   ];
   return hash(utf8(JSON.stringify(parts)));
-}
-
-function countIn({ at, reports, generation }: Slot, counter: 'tried' | 'cleared'): number {
-  const current = reports.filter((report) => report.generation === generation);
-  return credibleMax(
-    current.map((report) => report[counter]),
-    at.fleet,
-  );
 }
 
 const guessRunOf = (slot: Slot): string => `${slot.version} ${countIn(slot, 'cleared')}`;

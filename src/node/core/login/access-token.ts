@@ -1,6 +1,6 @@
 /**
  * Access tokens: JWTs (RFC 7519) by which the account service identifies the caller. Every node checks each one
- * itself, at both listeners, before it does anything else. An access token names a client key, by `cnf.jkt` or by
+ * itself, at both listeners, before it does anything but answer a peer's poll. An access token names a client key, by `cnf.jkt` or by
  * the `nonce` of an ID token. It is valid only together with that key's signature, so a coordinator that sees
  * an access token cannot use it.
  *

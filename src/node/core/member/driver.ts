@@ -263,6 +263,13 @@ export class Driver {
         const counters = await token.counters.read(effect.slot);
         return countedEvents({ ...record, history }, counters, token.counters.readmitted > 0);
       }
+      case 'peek': {
+        const [counters, records] = await Promise.all([
+          token.counters.read(effect.slot),
+          store.digest(effect.slots),
+        ]);
+        return { counters, records };
+      }
       case 'lastSequence':
         return store.seen(effect.node);
       case 'saveEvidence':

@@ -46,6 +46,7 @@ import { verifyAhead } from './verify-ahead.ts';
  */
 const BEGINNING: ReadonlySet<StatementRequest['op']> = new Set([
   'status',
+  'poll',
   'register-vote',
   'attempt-vote',
   'nonce',
@@ -159,11 +160,9 @@ export class MemberService implements MemberPort {
     const { sequence } = this.#dependencies.token.counters;
     const self = { sequence, membership: this.#driver.membership, peersSynced, merged: this.#driver.merged };
     const tenant = 'caller' in request ? request.caller.place.tenant : undefined;
-    return this.#driver.run(
-      this.#slotsOf(request),
-      (member) => this.#machines.reply(member, request, self),
-      tenant,
-    );
+    // A poll changes nothing, so it does not wait for a busy slot.
+    const slots = request.op === 'poll' ? [] : this.#slotsOf(request);
+    return this.#driver.run(slots, (member) => this.#machines.reply(member, request, self), tenant);
   }
 
   async cancel(address: SlotAddress, cancelled: Cancelled): Promise<true | Refusal> {
@@ -278,6 +277,7 @@ export class MemberService implements MemberPort {
       case 'confirm':
         return [decodeMessage('unlock/confirm', request.confirmed.confirm.bytes).slot];
       case 'lock':
+      case 'poll':
         return [slotId(request.place)];
       case 'hello':
       case 'nonce':

@@ -28,7 +28,7 @@ import { type Notice, Outbox } from './outbox.ts';
 import { packStatement, unpackStatement } from './packed-statement.ts';
 import { type Found, RecordCache } from './record-cache.ts';
 import { addressIn } from './row.ts';
-import { RecordSealer } from './sealed-record.ts';
+import { digestOfRows, RecordSealer } from './sealed-record.ts';
 import { Sealer, type Tag } from './sealer.ts';
 import type { OnUnreadable, RecordPage, Seen, Store } from './store.ts';
 import type { MemberRow, Rows, SlotRow, Write } from './tables.ts';
@@ -161,6 +161,11 @@ class Records implements StoreWithOutbox {
   async load(slot: Id): Promise<SlotRecord | undefined> {
     this.#requireCurrent();
     return this.#cache.load(slot);
+  }
+
+  async digest(slots: readonly Id[]): Promise<Id> {
+    this.#requireCurrent();
+    return digestOfRows(await this.#tables.slots(slots.map((slot) => this.#sealer.nameOf(slot))));
   }
 
   async save(slot: Id, record: SlotRecord, dueMs?: number, notice?: Notice): Promise<void> {

@@ -6,8 +6,9 @@
  * `guesses` is sealed for exactly one `proof` and `own`. So a server can withhold it, which makes the row an
  * older one, but cannot join it to another row.
  */
+import { createHash } from 'node:crypto';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { fromUtf8, type Id, toHex } from '#protocol/base';
+import { fromUtf8, type Id, idFromBytes, toHex } from '#protocol/base';
 import type { Proof, SlotRecord } from '#protocol/member';
 import { tryVerify } from '#protocol/statements';
 import {
@@ -85,6 +86,17 @@ export class RecordSealer {
     const opened = guesses && tryVerify(() => this.#sealer.open(contextOf(slot, row), guesses));
     return opened ? decodeGuesses(fromUtf8(inflateRawSync(opened))) : {};
   }
+}
+
+/** Hashes rows without opening them. Each column goes in with its length, so different rows never give one input. */
+export function digestOfRows(rows: readonly (SealedRecord | undefined)[]): Id {
+  const digest = createHash('sha256');
+  for (const [position, row] of rows.entries()) {
+    if (row === undefined) continue;
+    for (const column of [row.proof, row.own, row.guesses ?? KEEP])
+      digest.update(`${position} ${column.length} `).update(column);
+  }
+  return idFromBytes(digest.digest());
 }
 
 /**

@@ -36,6 +36,8 @@ export interface Store {
   /** Whether its disk is full. Writes then fail with `overloaded`. */
   readonly isFull: boolean;
   load(slot: Id): Promise<SlotRecord | undefined>;
+  /** Hashes the sealed rows of these slots. The result changes whenever one of their records does. */
+  digest(slots: readonly Id[]): Promise<Id>;
   /**
    * @param dueMs when a task must look at this slot, in milliseconds since 1970; undefined for never
    * @param notice goes to the tenant's service, and is durable when the record is

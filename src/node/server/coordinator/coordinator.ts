@@ -8,9 +8,11 @@ import {
   type AttemptOutcome,
   coordinateAttempt,
   coordinateConfirm,
+  coordinatePoll,
   coordinateQuorum,
   coordinateStatus,
   eventsMatcher,
+  isPoll,
   type QuorumRequest,
 } from '#protocol/coordinator';
 import {
@@ -74,6 +76,7 @@ export class Coordinator implements CoordinatorPort {
   }
 
   async status(request: SignedRequest): Promise<StatusOutcome> {
+    if (isPoll(request)) return this.#poll(request);
     const slot = slotId(request.caller.place);
     const { fleet, verify, self } = this.#dependencies;
     this.#firstTries.expect(request.caller);
@@ -109,6 +112,13 @@ export class Coordinator implements CoordinatorPort {
       ...(restored && { restored }),
       ...(imported && { imported }),
     };
+  }
+
+  /** Waits for slow members as long as `events` does, because a poll stands in for their events. */
+  #poll(request: SignedRequest): Promise<Replies> {
+    const { fleet, verify } = this.#dependencies;
+    const machine = coordinatePoll(fleet, verify, request, this.#timeouts(this.#limits.recordLingerMs));
+    return runConversation(this.#members, machine, this.#stop);
   }
 
   register(request: Omit<StatementRequest & { op: 'register-vote' }, 'op'>): Promise<Replies> {

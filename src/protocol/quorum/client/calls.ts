@@ -19,7 +19,7 @@ type QueryOperation = Extract<Operation, 'status' | 'events' | 'wait' | 'owners'
 
 /**
  * Signs a request that only reads, and so names no registration.
- * @param generation see `FOR_DEPOSIT`, `FROM_QUORUM` and `DETAILED_FEED`
+ * @param generation see `FOR_DEPOSIT`, `FROM_QUORUM`, `FOR_POLL` and `DETAILED_FEED`
  */
 export function* signQuery(client: Client, op: QueryOperation, generation = 0): ClientMachine<SignedCall> {
   const slot = slotId(client.place);

@@ -4,6 +4,7 @@
  */
 import { type Id, utf8 } from '../../base/bytes.ts';
 import type { Fleet } from '../../fleet/fleet.ts';
+import { slotId } from '../../registration/slot.ts';
 import { decodeMessage, type Message, type MessageType } from '../../statements/message.ts';
 import { hash, matches, type Signed, type Verify } from '../../statements/signed.ts';
 import { tryVerifyFrom } from '../certificate.ts';
@@ -25,6 +26,13 @@ export function replyMatcher(
       const { slot, nonce } = requestIn(request);
       return statementMatcher(`node/${request.op}`, { slot, nonce }, fleet, verify);
     }
+    case 'poll':
+      return statementMatcher(
+        'node/poll',
+        { slot: slotId(request.place), nonce: request.nonce },
+        fleet,
+        verify,
+      );
     case 'nonce':
       return statementMatcher(
         'node/nonce',

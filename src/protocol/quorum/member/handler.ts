@@ -11,7 +11,7 @@ import { voteForLock } from './lock.ts';
 import { answerAssertion, issueNonce } from './passkey.ts';
 import { voteForRegistration } from './register.ts';
 import { answerHello } from './rollback.ts';
-import { reportStatus } from './status.ts';
+import { reportPoll, reportStatus } from './status.ts';
 
 export type StatementRequest = Exclude<MemberRequest, { op: 'cancel' }>;
 
@@ -30,6 +30,8 @@ export function handleRequest(member: Member, request: StatementRequest, self: M
   switch (request.op) {
     case 'status':
       return reportStatus(member, request);
+    case 'poll':
+      return reportPoll(member, request);
     case 'wait':
       return reportWait(member, request);
     case 'owners':

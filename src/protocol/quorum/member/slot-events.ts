@@ -15,7 +15,7 @@ import { skippedIn } from './readmission.ts';
 
 /**
  * Maximum number of lines of each kind. The history of a whole account must fit in one answer
- * (codec/client-api.ts limits it).
+ * (codec/api-parts.ts limits it).
  */
 const LINES_KEPT = 12;
 /** Like `LINES_KEPT`, for the slots of passkeys, contacts and secrets. An account has many of these. */

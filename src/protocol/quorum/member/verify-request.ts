@@ -19,7 +19,7 @@ const REQUEST_LIFETIME_MAX_SECONDS = 300;
 
 /** @throws `not-signed`, `malformed`, `wrong-fleet`, `request-expired`, `pass-refused` */
 export function verifyRequest(
-  member: Member,
+  member: Pick<Member, 'fleet' | 'verify'> & { readonly now: { readonly wallMs: number } },
   { caller, request }: SignedRequest,
   operation: Operation,
 ): Message<'client/request'> {
