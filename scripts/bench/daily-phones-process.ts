@@ -5,6 +5,7 @@ import { createSecureContext } from 'node:tls';
 import { Agent, fetch as undiciFetch } from 'undici';
 import * as sdk from '../../src/client/index.ts';
 import { nativeArgon2id } from '../../src/client/platforms/node/argon2id.ts';
+import { multiplyWithOpenSsl } from '../../src/platform/openssl/multiply.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { serve } from './child.ts';
 import type { Profile } from './development-fleet.ts';
@@ -23,6 +24,9 @@ export interface Visits extends LoadResult {
 
 const AT_ONCE = 8;
 const PASSCODE = '83120465';
+
+// Otherwise preparing the phones would take longer than the measurement.
+multiplyWithOpenSsl();
 
 const verify = fastVerify();
 const phones: (() => Promise<void>)[] = [];

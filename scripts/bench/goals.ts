@@ -79,6 +79,24 @@ const GOALS: readonly Goal[] = [
     goal: '>= 0.9',
   },
   {
+    measure: "a daily reading, the core's thread: time / last release",
+    bench: 'daily-cost',
+    figure: 'coreMainRatio',
+    goal: '<= 0.3',
+  },
+  {
+    measure: 'a daily reading: CPU time / last release',
+    bench: 'daily-cost',
+    figure: 'cpuRatio',
+    goal: '<= 0.5',
+  },
+  {
+    measure: 'a recovery: CPU time / last release',
+    bench: 'recovery-cost',
+    figure: 'cpuRatio',
+    goal: '<= 0.6',
+  },
+  {
     measure: 'speed of healing: now / last release',
     bench: 'last-release-heal',
     figure: 'ratio',

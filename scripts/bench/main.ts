@@ -4,7 +4,7 @@
  *
  *   npm run bench -- [--quick] [--long] [--only NAME,NAME] [--goals] [--raw-clients] [--nodes N,N] [--slots N,N] [--seconds S]
  *     [--warm-up S] [--repair heal|replace] [--postgres] [--device-ms MS] [--cpu-prof FOLDER]
- *     [--interfaces NAME,NAME] [--scales N,N]
+ *     [--accounts N] [--interfaces NAME,NAME] [--scales N,N]
  *
  * --interfaces and --scales choose the rows of `--only interfaces`, and its sizes in multiples of 65 MB.
  * --goals measures only waiting times, rates and HSM calls. A run ends with those goals of goals.ts that it measured.
@@ -57,6 +57,7 @@ const { values } = parseArgs({
     goals: { type: 'boolean', default: false },
     'raw-clients': { type: 'boolean', default: false },
     nodes: { type: 'string' },
+    accounts: { type: 'string' },
     seconds: { type: 'string' },
     'warm-up': { type: 'string' },
     repair: { type: 'string' },
@@ -81,12 +82,12 @@ const rows = values.interfaces?.split(',') ?? INTERFACES;
 const scales = values.scales?.split(',').map(Number) ?? (quick ? [0.1] : [0.1, 10]);
 const deviceMs = Number(values['device-ms'] ?? 0);
 const durationMs = 1000 * Number(values.seconds ?? (quick ? 1 : 15));
-const scale = quick ? { accounts: 16, inFlight: 8 } : { accounts: 256, inFlight: 64 };
 const usual = {
   nodes: 3,
   raw: true,
   deviceMs,
-  ...scale,
+  accounts: Number(values.accounts ?? (quick ? 16 : 256)),
+  inFlight: quick ? 8 : 64,
   durationMs,
   warmUpMs: 1000 * Number(values['warm-up'] ?? (quick ? 1 : 30)),
   profileInto: values['cpu-prof'] && resolve(values['cpu-prof']),
