@@ -84,6 +84,11 @@ class EpochWriter {
     );
   }
 
+  putTombstone(id: string | undefined): void {
+    if (id === undefined) return;
+    this.objects.set(`floors/${id}.${this.derive(`tombstone ${id}`, 16).toString('hex')}`, join());
+  }
+
   putStopRecord(id: string | undefined): void {
     if (id !== undefined) this.put(`snapshots/${id}`, [join('{"version":2}')], 1024, 0, 0x20);
   }
@@ -173,6 +178,7 @@ export function specifiedHistory(oldKey: string, newKey: string, device?: string
     next.row(tail, pack, DEFLATED.length + 16),
   ];
   next.putPack(two.pack, [DEFLATED, tail], rowsIn(0));
+  next.putTombstone(two.stop);
   next.putStopRecord(two.stop);
   next.putSnapshot(
     two.snapshot,
