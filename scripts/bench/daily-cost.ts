@@ -74,7 +74,8 @@ class Meter {
     await meter.#phones.call('prepare', { profile: at.profile, users });
     await at.down();
     await at.up();
-    await meter.#clients.call('prepare', clientSetupOf(at, { ...options, accounts: AT_ONCE }));
+    const recovering = Array.from({ length: AT_ONCE }, (_, i) => `recovering-${i}`);
+    await meter.#clients.call('prepare', { ...clientSetupOf(at, options), users: recovering });
     requireAllDone(await meter.#clients.call<LoadResult>('register', { inFlight: AT_ONCE }));
     return meter;
   }

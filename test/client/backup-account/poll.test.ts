@@ -137,6 +137,8 @@ test('the account is read again after a coordinator has left out the certificate
   const { refresh, account, fresh, memory } = await withBaseline();
   while ((await fresh.account.unlock({ passcode: `wrong ${generateKey()}` })).kind !== 'locked')
     memory.advance(DAY_MS);
+  // The nodes certify the lock some minutes after the last guess.
+  memory.advance(DAY_MS);
   await refresh({ status: ({ lock: _, ...answer }) => answer });
   expect(await refresh()).toContain('events');
   expect(kindsOf(account.state)).toContain('passcode-locked');
