@@ -186,3 +186,24 @@ it('0.9 stops although another device has deleted the earlier snapshots during a
   await site.today({ storage: { ...site.storage, delete: remove } }).delete({ id });
   await expect(site.old().list()).rejects.toMatchObject(STOPPED);
 });
+
+it('a stop record that the storage has invented does not end the wait for 0.9', async () => {
+  const site = new SharedSite();
+  const first = await site.old().backup([databaseOf('old')], site.marked('old'));
+  const invented = `${first.id.slice(0, 16)}-${'0'.repeat(8)}${first.id.slice(25)}`;
+  site.objects.set(`snapshots/${invented}`, new Uint8Array(1024));
+  const item = databaseOf('new');
+  const { id } = await site.today().backup([item]);
+  expect(await restored(await site.old().open({ id }))).toEqual(contentOf([item]));
+});
+
+it('an untrusted snapshot of 0.9 does not bring the old format back', async () => {
+  const [site, thief] = [new SharedSite(), new SharedSite()];
+  site.keys.unshift(NEW_KEY);
+  await site.today().backup([databaseOf('new')], site.marked('new'));
+  await thief.old().backup([databaseOf('stolen')], thief.marked('stolen'));
+  for (const [name, bytes] of thief.objects) site.objects.set(name, bytes);
+  site.keys.unshift(digestOf('third key'));
+  await site.today().backup([databaseOf('new')], site.marked('new'));
+  await expect(site.old().list()).rejects.toMatchObject(STOPPED);
+});

@@ -5,6 +5,7 @@ import { runInNewContext } from 'node:vm';
 import { constants, zstdCompressSync } from 'node:zlib';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { KeyListing } from '../../../src/client/account/storage/key-listing.ts';
 import { RemoteHistory } from '../../../src/client/backups/remote/remote-history.ts';
 import { StorageSpace } from '../../../src/client/backups/remote/space.ts';
 import { chooseEntry, readCatalogue } from '../../../src/client/history/catalogue.ts';
@@ -188,6 +189,7 @@ it.each([
   ['fewer chunks', { count: 3 }],
   ['more chunks', { count: 5 }],
   ['another compression', { isZstd: false }],
+  ['a smaller size', { plainBytes: 100 }],
 ])('a row that claims %s is damage, and spoils no other row', async (_, claim) => {
   const site = new Site();
   await site.device().backup([databaseOf(range(4))]);
@@ -326,10 +328,11 @@ it('a history keeps one stop record, for its current key, and none once it is em
   expect(site.names('snapshots/')).toEqual([]);
 });
 
-it('a storage that has only a stop record gets no marker when backups are turned off', async () => {
+it('a storage that has only a stop record has no backups for the account, and gets no marker when they are turned off', async () => {
   const site = new Site();
   await site.device().backup([]);
   for (const name of [...site.records(), ...site.names('manifests/')]) site.objects.delete(name);
+  expect(new KeyListing(site.names('snapshots/')).keyIds).toEqual([]);
   await new RemoteHistory({ storage: site.storage, key: KEY }, undefined, {}).markTurnedOff();
   expect(site.names('floors/')).toEqual([]);
 });

@@ -1,12 +1,22 @@
-/** Tests which blocks are compressed, and that each platform's decoders read what Node writes. */
+/**
+ * Tests which blocks are compressed, that chunks stay intact while they wait for that, and that each platform's decoders
+ * read what Node writes.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { ChangedChunks } from '../../../src/client/backups/local/changed-chunks.ts';
+import type { DatabaseFile } from '../../../src/client/backups/local/layout.ts';
 import { inflate } from '../../../src/client/history/compression/fflate.ts';
 import { decompressZstd } from '../../../src/client/history/compression/fzstd.ts';
+import { ChunkTable } from '../../../src/client/history/format/chunk-table.ts';
 import { checkPrimitives } from '../../../src/client/history/primitives.ts';
 import { compressIfSmaller, looksRandom } from '../../../src/client/history/writer/compress.ts';
+import { nodeFileSystem } from '../../../src/client/platforms/node/history/file-system.ts';
 import { nodePrimitives } from '../../../src/client/platforms/node/history/primitives.ts';
-import { digestOf, noise } from './site.ts';
+import { newFolder } from './samples.ts';
+import { contentOf, digestOf, noise, photos, Site } from './site.ts';
 
 /** Runs of noise, hex digits, text and zeros, so that a frame has each kind of block. */
 const contents = fc
@@ -68,3 +78,31 @@ it.each([600, 1500, 4096, 8192, 1 << 20])(
     }
   },
 );
+
+it('photos stay intact while they wait behind a block that is being compressed', async () => {
+  const site = new Site();
+  async function compressZstd(data: Uint8Array): Promise<Uint8Array> {
+    await sleep(50);
+    return nodePrimitives.compressZstd!(data);
+  }
+  const items = [{ name: 'text', data: Buffer.alloc(1000, 'text') }, ...photos(2)];
+  await site.device({ primitives: { compressZstd } }).backup(items);
+  expect(await site.restored()).toEqual(contentOf(items));
+});
+
+it('the changed chunks of a database stay intact if a slice needs two reads of their copy', async () => {
+  const path = `${newFolder()}/db`;
+  const database = { name: 'db', path, copy: `${path}.copy`, chunkList: `${path}.list` } as DatabaseFile;
+  const read = (from: string, offset: number, buffer: Uint8Array) =>
+    buffer.subarray(0, readFileSync(from).copy(buffer, 0, offset));
+  const changes = new ChangedChunks(nodeFileSystem, read, database, undefined);
+  const earlier = noise('earlier', 300 * 8192);
+  writeFileSync(path, earlier);
+  await changes.copy();
+  await changes.noteStored({ items: new Map(), chunks: new ChunkTable() });
+  const later = Buffer.concat([earlier.subarray(0, 10 * 8192), noise('later', 290 * 8192)]);
+  writeFileSync(path, later);
+  await changes.copy();
+  const chunks = await Array.fromAsync(changes.content(), (chunk) => new Uint8Array(chunk));
+  expect(digestOf(Buffer.concat(chunks))).toBe(digestOf(later));
+});
