@@ -18,7 +18,7 @@ const QUESTIONS: Partial<Record<AccountAction, string>> = {
     'Sign out? This deletes your notes and your key from this browser. To get them back, you must unlock and restore a backup.',
 };
 
-const TURN_OFF = 'Turn off backups on all your devices? Your notes stay here, but new ones get no backup.';
+const TURN_OFF = 'Turn off backups? Your notes stay here, but new ones get no backup.';
 
 /**
  * Repeats a call until the person has accepted each loss that the SDK names.

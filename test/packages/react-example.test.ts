@@ -274,7 +274,7 @@ describe('without a fleet', { timeout: 900_000 }, () => {
     await sees(first, 'Your key is replaced');
     await reload(second);
     await sees(second, 'Your key was replaced on another device');
-    expect(await declined(() => click(first, 'Turn off'))).toMatch(/^Turn off backups on all your devices/);
+    expect(await declined(() => click(first, 'Turn off'))).toMatch(/^Turn off backups.*all your devices/s);
     await click(first, 'Turn off');
     await sees(first, 'Backups are off');
     await expectNotes(first, ['On the first']);
@@ -333,7 +333,7 @@ describe('with --fleet', { timeout: 900_000 }, () => {
       'Sign out',
     ]);
     expect(await declined(() => click(page, 'Turn off'))).toMatch(
-      /^Turn off backups on all your devices.*key will be deleted/s,
+      /^Turn off backups.*all your devices.*key will be deleted/s,
     );
     await unlock(await newDevice('fay'), 'Recovery code', code);
   });
