@@ -2,14 +2,15 @@
 import { expect, it } from 'vitest';
 import { ALL, Phone } from './marked.ts';
 import { interruptibleDevice } from './scenarios.ts';
-import { absent, contentOf, noise } from './site.ts';
+import { absent, contentOf, isRecordName, noise } from './site.ts';
 
 it('no earlier object outlasts a backup with repack and a prune, not even of an interrupted backup', async () => {
   const phone = new Phone();
   const { site, history } = phone;
   const { id } = await phone.backUp();
   await interruptibleDevice(site, false).interruptBackup([{ name: 'b', data: noise('b', 500) }, ...ALL]);
-  const before = site.names('');
+  // A stop record has no data, and stays.
+  const before = site.names('').filter((name) => !name.startsWith('snapshots/') || isRecordName(name));
   await phone.backUp(ALL, { repack: true });
   await history.delete({ id });
   await history.prune({ keep: 1, dropUnfinished: true });

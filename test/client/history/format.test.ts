@@ -40,7 +40,7 @@ it('a history writes exactly the test vectors, in format 2 and with a lineage', 
     if (Buffer.from(data).includes('media/1')) return new Uint8Array(data);
     return data.length === 8192 ? DEFLATED : nodePrimitives.deflate(data);
   };
-  const options = { device: 'phone', clock: () => TIME_MS, primitives: { deflate, compressZstd: undefined } };
+  const options = { device: 'phone', clock: () => TIME_MS, primitives: { deflate } };
   const site = new Site();
   await site.device(options).backup(ITEMS.slice(0, 1), { marks: MARKS.slice(0, 1) });
   site.keys.unshift(NEW_KEY);

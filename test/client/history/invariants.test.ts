@@ -3,18 +3,26 @@
  * once.
  */
 import { randomUUID } from 'node:crypto';
+import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import * as fc from 'fast-check';
 import { afterEach, expect, it, vi } from 'vitest';
 import { Epoch, Keyring } from '../../../src/client/history/format/epoch.ts';
 import type { History, HistoryStorage, StoredObject } from '../../../src/client/history.ts';
 import { secretOf } from '../../../src/client/vault/account.ts';
 import { memoryTexts } from '../../../src/client/vault/device-state/versioned-json.ts';
-import { primitives } from '../embedded/native.ts';
+import { primitives as ofPhone } from '../embedded/native.ts';
 import { Dice, Network } from './network.ts';
 import { contentOf, digestOf, type Given, isRecordName, noise, photo, restored, Site } from './site.ts';
 
 const RUNS = process.env['HOLDFAST_LONG'] === '1' ? 3000 : 14;
 const STEPS = 9;
+
+/** All are synchronous, as `Network` needs. Node's own decoder of Zstandard is replaced too. */
+const primitives = {
+  ...ofPhone,
+  compressZstd: (data: Uint8Array) => zstdCompressSync(data),
+  decompressZstd: (data: Uint8Array) => zstdDecompressSync(data),
+};
 
 type Call = 'backup' | 'prune' | 'check' | 'delete';
 /** Makes a device behave as if one rule were missing from its code. */
@@ -31,7 +39,8 @@ type Scenario = typeof scenarios extends fc.Arbitrary<infer T> ? T : never;
 
 /** Picks a backup's items from few contents, so that it often needs what a prune is deleting. */
 function itemsFor(dice: Dice): Given[] {
-  const database = { name: 'db', inPlace: true, data: noise(`db ${dice.below(3)}`, 8200) };
+  const digits = noise(`db ${dice.below(3)}`, 8200).toString('hex');
+  const database = { name: 'db', inPlace: true, data: Buffer.from(digits) };
   return [database, photo(dice.below(3), 100)];
 }
 
@@ -190,7 +199,12 @@ class World {
       await history.backup([photo(9, 100)], { replaces: this.#recorded });
       if (day >= 7) await history.prune({ keep: 1 });
     }
-    const folders = this.#site.names('').map((name) => name.split('/')[0]);
+    // Devices that begin at once put a stop record each.
+    const stopRecords = this.#site.names('snapshots/').filter((name) => !isRecordName(name));
+    const { keyId } = await history.usage();
+    expect(new Set(stopRecords.map((name) => name.slice(0, 26)))).toEqual(new Set([`snapshots/${keyId}`]));
+    const others = this.#site.names('').filter((name) => !stopRecords.includes(name));
+    const folders = others.map((name) => name.split('/')[0]);
     expect(folders.filter((folder) => folder !== 'checks').sort()).toEqual([
       'floors',
       'manifests',

@@ -41,5 +41,8 @@ export const nodePrimitives: Primitives = {
   ...compression,
 };
 
-export const openHistory = (options: HistoryOptions): History =>
-  openAnywhere({ ...options, primitives: { ...nodePrimitives, ...options.primitives } });
+export function openHistory(options: HistoryOptions): History {
+  // An app that brings its own compression does not get Node's in its place.
+  const compressZstd = options.primitives?.deflate ? undefined : nodePrimitives.compressZstd;
+  return openAnywhere({ ...options, primitives: { ...nodePrimitives, compressZstd, ...options.primitives } });
+}
