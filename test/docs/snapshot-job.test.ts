@@ -96,7 +96,7 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
     await fetchSnapshot();
     const withFile = indentedCommand(PAGE, 'holdfast deploy drill node-1');
     expect(await operator.type(withFile, fleet.room.inTurn(['Eve', 'Carl'], 'nodes'))).toMatch(
-      /opens 1 of 1 shares of node-1.*The drill is recorded.*Now delete monday.snapshot/s,
+      /opens 2 of 2 shares of node-1.*The drill is recorded.*Now delete monday.snapshot/s,
     );
     const [drill = ''] = commandsOf('Drill the spares');
     expectShown(GUIDE, 'This token', await operator.type(drill, fleet.room.inTurn(['Eve', 'Carl'], 'nodes')));
