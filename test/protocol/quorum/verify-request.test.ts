@@ -1,6 +1,6 @@
 /**
  * A client signs every request, for one account, one purpose and a short time
- * (src/protocol/quorum/member/verify-request.ts).
+ * (src/protocol/quorum/verify-request.ts).
  */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';

@@ -5,8 +5,8 @@
 import type { Fleet } from '../../fleet/fleet.ts';
 import { decodeMessage } from '../../statements/message.ts';
 import type { Verify } from '../../statements/signed.ts';
-import { verifyRequest } from '../member/verify-request.ts';
 import { FOR_POLL, type SignedRequest } from '../requests.ts';
+import { verifyRequest } from '../verify-request.ts';
 import type { CoordinatorMachine, Replies, Timeouts } from './gather.ts';
 import { coordinateQuorum } from './quorum.ts';
 

@@ -20,11 +20,11 @@ import { maxFaulty, verifyNodeStatement } from '../certificate.ts';
 import { type Machine, perform, type SlotState } from '../effects.ts';
 import { haveSameOwners } from '../proofs.ts';
 import { isRefusal, type Member, type MemberRequest, type Refusal, type Reply, refuse } from '../requests.ts';
+import { verifyRequest } from '../verify-request.ts';
 import { type Account, isApproved, loadAccount, ownersOf } from './authority.ts';
 import { clockBoundsMs } from './cooling-off.ts';
 import { refuseVote } from './not-voting.ts';
 import { signStatement } from './sign.ts';
-import { verifyRequest } from './verify-request.ts';
 
 /** How long the `node/owners` statements of other fleets are valid. */
 const OWNERS_LIFETIME_SECONDS = 300;

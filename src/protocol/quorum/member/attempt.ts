@@ -23,6 +23,7 @@ import { type Machine, perform, type SlotState } from '../effects.ts';
 import { storedAttempt, verifyByUnlockKey } from '../proofs.ts';
 import { isRefusal, type Member, type MemberRequest, type Refusal, type Reply, refuse } from '../requests.ts';
 import { isSameEpoch } from '../rollback-evidence.ts';
+import { requireProven, signedElementHash, verifyRequest } from '../verify-request.ts';
 import { activeRegistrationFor, lacksShare } from './active-registration.ts';
 import { checkCoolingOff } from './announce.ts';
 import { accountOfOne } from './authority.ts';
@@ -33,7 +34,6 @@ import { awaitsReadmission } from './readmission.ts';
 import { areFromLatestEpochs, mayVoteOn, recordVotes } from './rollback.ts';
 import { signStatement, storedStatement } from './sign.ts';
 import { guessEvent } from './slot-events.ts';
-import { requireProven, signedElementHash, verifyRequest } from './verify-request.ts';
 
 /** The fields that identify one guess. Votes, answers and refusals all name them. */
 type Attempt = Pick<Message<'node/attempt-vote'>, 'slot' | 'generation' | 'digest' | 'attempt' | 'element'>;

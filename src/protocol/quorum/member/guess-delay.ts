@@ -16,10 +16,10 @@ import { type Machine, perform, type SlotState } from '../effects.ts';
 import { eraOf } from '../eras.ts';
 import type { Moment, SlotRecord, WaitProgress } from '../record.ts';
 import { isRefusal, type Member, type MemberRequest, type Refusal, type Reply, refuse } from '../requests.ts';
+import { verifyRequest } from '../verify-request.ts';
 import { activeRegistration } from './active-registration.ts';
 import { checkpoint, passedMs, startWaiting } from './cooling-off.ts';
 import { signStatement } from './sign.ts';
-import { verifyRequest } from './verify-request.ts';
 
 /** What the delays of one slot depend on. */
 export interface DelayedSlot {

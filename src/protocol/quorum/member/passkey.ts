@@ -15,11 +15,11 @@ import { challengeOf } from '../assertion.ts';
 import { type Machine, perform, type SlotState } from '../effects.ts';
 import type { SlotRecord } from '../record.ts';
 import { isRefusal, type Member, type MemberRequest, type Refusal, type Reply, refuse } from '../requests.ts';
+import { requireProven, signedElementHash, verifyRequest } from '../verify-request.ts';
 import { activeRegistrationFor, lacksShare } from './active-registration.ts';
 import { refuseVote } from './not-voting.ts';
 import { mayVoteOn } from './rollback.ts';
 import { signStatement } from './sign.ts';
-import { requireProven, signedElementHash, verifyRequest } from './verify-request.ts';
 
 export function* issueNonce(member: Member, request: MemberRequest & { op: 'nonce' }): Machine<Reply> {
   const { nonce } = verifyRequest(member, request, 'nonce');

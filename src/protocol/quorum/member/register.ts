@@ -14,6 +14,7 @@ import { eraOf, inEra } from '../eras.ts';
 import type { SlotRecord } from '../record.ts';
 import { isRefusal, type Member, type MemberRequest, type Refusal, type Reply, refuse } from '../requests.ts';
 import { votedUpTo } from '../resync/limits.ts';
+import { verifyRequest } from '../verify-request.ts';
 import { checkAdmission } from './admission.ts';
 import { checkCoolingOff, coolingOff } from './announce.ts';
 import {
@@ -34,7 +35,6 @@ import { inCurrentEra } from './readmission.ts';
 import { restoreLeftMs } from './restored.ts';
 import { signStatement, storedStatement } from './sign.ts';
 import { isResetByTenant } from './tenant-reset.ts';
-import { verifyRequest } from './verify-request.ts';
 
 /** @param peersSynced the number of other members from which this one has just fetched the account's proofs */
 export function* voteForRegistration(

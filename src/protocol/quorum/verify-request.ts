@@ -3,13 +3,13 @@
  * a guess.
  */
 
-import type { Id } from '../../base/bytes.ts';
-import { fail } from '../../base/errors.ts';
-import type { ProvenElement } from '../../oprf/checked.ts';
-import { slotId } from '../../registration/slot.ts';
-import type { Message, Operation } from '../../statements/message.ts';
-import { hash, verifySigned } from '../../statements/signed.ts';
-import type { Member, SignedRequest } from '../requests.ts';
+import type { Id } from '../base/bytes.ts';
+import { fail } from '../base/errors.ts';
+import type { ProvenElement } from '../oprf/checked.ts';
+import { slotId } from '../registration/slot.ts';
+import type { Message, Operation } from '../statements/message.ts';
+import { hash, verifySigned } from '../statements/signed.ts';
+import type { Member, SignedRequest } from './requests.ts';
 
 /**
  * Maximum time for which a signed request is valid. It can be much shorter than the life of an access token,
