@@ -4,6 +4,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type AccountState, generateKey, memoryTexts } from '../../../src/client/index.ts';
 import type { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import type { PollBaseline } from '../../../src/client/vault/reading/reading.ts';
 import {
   decodeJson,
   type Envelope,
@@ -17,8 +18,8 @@ import { draw } from '../../draw.ts';
 import { USER } from './phone.ts';
 import { DAY_MS, kindsOf, turnedOn } from './world.ts';
 
-type Operation = 'poll' | 'status' | 'events';
-type Change = (answer: Envelope) => Envelope;
+type Operation = 'poll' | 'status' | 'events' | 'attempt';
+type Change = (answer: Envelope) => Envelope | Promise<Envelope>;
 
 const A_POLL = ['poll'];
 const A_READING = ['poll', 'status', 'events'];
@@ -29,10 +30,11 @@ function operationOf(url: string, init: RequestInit): string {
   return decodeMessage('client/request', request.bytes).generation === FOR_POLL ? 'poll' : 'status';
 }
 
-/** Unlocks a further phone. Its coordinator is always the first node, whose answers a test can change. */
+/** Unlocks a further phone. A test chooses its coordinator, and can change that node's answers. */
 async function pollingPhone({ memory, key }: { memory: MemoryFleet; key: string }) {
   const { fetch: send } = memory.optionsFor(USER);
-  const coordinator = (await memory.connect(USER)).fleet.nodes[0]?.url;
+  const { nodes } = (await memory.connect(USER)).fleet;
+  let coordinator = nodes[0]?.url;
   let sent: string[] = [];
   let changes: Partial<Record<string, Change>> = {};
   const account = memory.openBackupAccount(USER, {
@@ -45,13 +47,16 @@ async function pollingPhone({ memory, key }: { memory: MemoryFleet; key: string 
       const change = changes[operation];
       if (change === undefined || !response.ok) return response;
       const answer = decodeJson(envelope, await new Response(response.body).json(), 'the answer');
-      return new Response(encodeText(envelope, change(answer)));
+      return new Response(encodeText(envelope, await change(answer)));
     },
   });
   await account.unlock({ key });
   /** Refreshes the account. @returns the operations that it sent */
-  const refresh = async (changed: Partial<Record<Operation, Change>> = {}): Promise<readonly string[]> => {
-    [sent, changes] = [[], changed];
+  const refresh = async (
+    changed: Partial<Record<Operation, Change>> = {},
+    node = 0,
+  ): Promise<readonly string[]> => {
+    [sent, changes, coordinator] = [[], changed, nodes[node]?.url];
     await account.refresh();
     return sent;
   };
@@ -133,6 +138,82 @@ test('a coordinator that once shows a quorum with a liar in it does not hide a w
   expect(account.state.guessesLeft).toBe(9);
 });
 
+test('the phone keeps reading while one node knows of a guess that the others lack', async () => {
+  const { refresh, account, world, fresh } = await withBaseline();
+  const forgetful = [0, 1].map((node) => world.fleet.checkpoint(node));
+  await fresh.account.unlock({ passcode: 'a wrong passcode' });
+  await world.fleet.cause({ event: 'catch up' });
+  for (const forget of forgetful) forget();
+  await refresh();
+  expect(account.state.guessesLeft).toBe(10);
+  // A status through the third node would bring the lagging one up to date. A poll does not.
+  expect(await refresh({}, 2)).toContain('status');
+});
+
+test('the phone keeps reading while one node knows of a success that the others lack', async () => {
+  const { refresh, world, memory, key, passcode } = await withBaseline();
+  const other = await pollingPhone({ memory, key });
+  let forgetful: (() => void)[] = [];
+  const beforeConfirmation: Change = (answer) => {
+    forgetful = [0, 1].map((node) => world.fleet.checkpoint(node));
+    return answer;
+  };
+  await other.refresh({ attempt: beforeConfirmation });
+  await other.account.unlock({ passcode });
+  expect(forgetful).toHaveLength(2);
+  for (const forget of forgetful) forget();
+  await refresh();
+  expect(await refresh({}, 2)).toContain('status');
+});
+
+test('a passcode that a liar and a lagging node lack is shown once the third node coordinates', async () => {
+  const { refresh, account, world, phone } = await withBaseline();
+  const forgetful = [0, 1].map((node) => world.fleet.checkpoint(node));
+  await phone.account.changePasscode(world.newPasscode());
+  for (const forget of forgetful) forget();
+  await refresh();
+  expect(kindsOf(account.state)).not.toContain('method-changed');
+  await refresh({}, 2);
+  expect(kindsOf(account.state)).toContain('method-changed');
+});
+
+test('a method that is added right after the poll is no longer shown once the nodes have lost it', async () => {
+  const { refresh, account, world, phone, memory } = await withBaseline();
+  memory.advance(30 * DAY_MS);
+  const forgetful = [0, 1, 2].map((node) => world.fleet.checkpoint(node));
+  let added: Promise<unknown> | undefined;
+  const addCode: Change = async (answer) => {
+    added ??= phone.account.addMethod(world.choose('recovery-code') as never, { accept: ['recovery-code'] });
+    await added;
+    return answer;
+  };
+  await refresh({ poll: addCode });
+  expect(account.state.methods).toHaveLength(2);
+  for (const forget of forgetful) forget();
+  await refresh();
+  expect(account.state.methods).toHaveLength(1);
+});
+
+test('a change is reported even if the poll after the reading fails', async () => {
+  const { refresh, account, world, phone, memory } = await withBaseline();
+  await phone.account.changePasscode(world.newPasscode());
+  const sent = await refresh();
+  expect(sent.at(-1)).toBe('poll');
+  expect(await refresh()).toEqual(A_POLL);
+
+  await phone.account.addMethod(world.choose('recovery-code') as never, { accept: ['recovery-code'] });
+  let polls = 0;
+  const failSecond: Change = (answer) => {
+    polls += 1;
+    if (polls === 1) return answer;
+    for (const node of [0, 1, 2]) memory.stop(node);
+    throw new TypeError('fetch failed');
+  };
+  await refresh({ poll: failSecond });
+  expect(polls).toBeGreaterThan(1);
+  expect(kindsOf(account.state)).toContain('method-added');
+});
+
 test('the account is read again after a coordinator has left out the certificate of a lock', async () => {
   const { refresh, account, fresh, memory } = await withBaseline();
   while ((await fresh.account.unlock({ passcode: `wrong ${generateKey()}` })).kind !== 'locked')
@@ -164,6 +245,33 @@ test('an unchanged account is read again after 30 days', async () => {
   memory.advance(DAY_MS);
   expect(await refresh()).toEqual(A_READING);
   expect(await refresh()).toEqual(A_POLL);
+});
+
+test('a baseline ends when the phone has another key to check, or its clock has gone back', async () => {
+  const { memory, key } = await turnedOn();
+  const { account } = await memory.connect(USER);
+  const previous = await account.read({ previous: await account.read(), mayPoll: true });
+  expect(previous.poll?.states).toBeDefined();
+  expect((await account.read({ previous, keys: [key], mayPoll: true })).checkedWith).toHaveLength(1);
+
+  const poll = { ...(previous.poll as PollBaseline), atMs: previous.readAtMs + DAY_MS };
+  const reading = await account.read({ previous: { ...previous, poll }, mayPoll: true });
+  expect(reading.poll?.atMs).toBeLessThan(poll.atMs);
+});
+
+test('one poll is enough after a wrong guess, a rotation or a deletion has been read', async () => {
+  const { refresh, world, account, fresh } = await withBaseline();
+  const changes = [
+    () => fresh.account.unlock({ passcode: 'a wrong passcode' }),
+    () => account.reportLostDevice(world.newPasscode()),
+    () => account.addMethod({ recoveryCode: account.newRecoveryCode() }),
+    () => account.turnOff({ accept: ['backups'] }),
+  ];
+  for (const change of changes) {
+    await change();
+    expect(await refresh()).toContain('events');
+    expect(await refresh(), String(change)).toEqual(A_POLL);
+  }
 });
 
 test('if a member does not support polls, the phone reads the account, and polls again a week later', async () => {

@@ -1,6 +1,6 @@
 /** Derives an account's key and passcode states from its passcode slot. All views of an account use this. Pure. */
 import { equalBytes } from '#protocol/base';
-import { credibleMax, guessesLeft, type Status } from '#protocol/client';
+import { credibleMax, guessesLeft } from '#protocol/client';
 import type { Registration } from '#protocol/registration';
 import { isStandIn } from '../passcode/encoding.ts';
 import type { KeyState } from '../results.ts';
@@ -22,11 +22,7 @@ export function keyStateOf({ registration }: Slot, isOwn: IsOwn): KeyState {
 }
 
 /** Returns the highest value of a counter that lying nodes cannot have invented. */
-export function countIn(
-  { at, generation, reports: own }: Slot,
-  counter: 'tried' | 'cleared',
-  reports: readonly Pick<Status, 'generation' | 'tried' | 'cleared'>[] = own,
-): number {
+export function countIn({ at, generation, reports }: Slot, counter: 'tried' | 'cleared'): number {
   const current = reports.filter((report) => report.generation === generation);
   return credibleMax(
     current.map((report) => report[counter]),

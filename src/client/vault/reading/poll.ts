@@ -9,6 +9,7 @@ import { hash } from '#protocol/statements';
 import { type Account, inAllFleets, secretOf } from '../account.ts';
 import { hasRecordsToSend, loadReconciled } from '../fleet-restore/conflicts.ts';
 import { pendingAnnouncements } from '../low-level/pending-changes.ts';
+import { ignoreFleetFailure } from '../transport/fleet-failure.ts';
 import { countIn, guessesLeftAt } from './passcode-state.ts';
 import type { ReadOptions } from './read-options.ts';
 import type { AccountReading, PollBaseline } from './reading.ts';
@@ -68,26 +69,47 @@ interface Found {
   readonly passcode: Slot;
   readonly feed: AccountEvents;
   readonly reconciled: Reconciled;
+  /** Whether the reading differs from the previous one. */
+  readonly hasChanged: boolean;
 }
 
 /** Adds the poll that came before a reading to it, if later polls may stand in for that reading. */
-export function withBaseline(
+export async function withBaseline(
   { poll: _, ...reading }: AccountReading,
   { atMs, inputs, reports }: Poll,
   found: Found,
-): AccountReading {
+): Promise<AccountReading> {
   if (reports === 'unsupported') return { ...reading, poll: { atMs, inputs } };
   // (Attack: a coordinator passes on a member's poll and leaves out its events, which are then never read.)
   const heard = reports.filter(({ signer }) => found.feed.nodes.includes(signer));
-  if (!hasSameCounts(found.passcode, heard) || needsAnotherReading(found)) return reading;
-  const states = Object.fromEntries(heard.map(({ signer, state }) => [signer, state]));
+  if (heard.some((report) => isAheadOf(found.passcode, report)) || needsAnotherReading(found)) return reading;
+  const steady = found.hasChanged ? await stillUnchanged(found.passcode.at, heard) : heard;
+  const states = Object.fromEntries(steady.map(({ signer, state }) => [signer, state]));
   return { ...reading, poll: { atMs, inputs, states } };
 }
 
-/** (Attack: a coordinator returns the statuses of a quorum with a liar in it, which hides a wrong guess.) */
-function hasSameCounts(passcode: Slot, reports: readonly PollReport[]): boolean {
-  const counters = ['tried', 'cleared'] as const;
-  return counters.every((counter) => countIn(passcode, counter, reports) === countIn(passcode, counter));
+/**
+ * Tells whether a member knows of a passcode or a guess that the reading lacks. Another coordinator may be able to
+ * prove it. (Attack: a liar and a lagging member form the quorum of a status.)
+ */
+function isAheadOf(passcode: Slot, { generation, tried, cleared }: PollReport): boolean {
+  if (generation !== passcode.generation) return generation > passcode.generation;
+  return tried > countIn(passcode, 'tried') || cleared > countIn(passcode, 'cleared');
+}
+
+/**
+ * Polls again, and returns the reports that still hold. A change may have come between the first poll and the
+ * reading. If the stores then lost it, they would match that poll, and the device would keep showing the change.
+ */
+async function stillUnchanged(
+  { client }: Account,
+  reports: readonly PollReport[],
+): Promise<readonly PollReport[]> {
+  const later = await client.poll().catch(ignoreFleetFailure);
+  if (later === undefined || later === 'unsupported') return [];
+  return reports.filter(({ signer, state }) =>
+    later.some((report) => report.signer === signer && report.state === state),
+  );
 }
 
 /** Tells whether the next reading may differ, or has work to do, even if no node changes. */

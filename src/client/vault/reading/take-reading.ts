@@ -62,7 +62,9 @@ export async function takeReading(account: Account, options: ReadOptions): Promi
   // Load the conflicts last, because they are detected while the slots are read.
   const reconciled = await reconciledOf(account);
   const reading = { ...details, readAtMs, conflicts: reconciled.conflicts };
-  return poll ? withBaseline(reading, poll, { passcode, feed, reconciled }) : reading;
+  if (poll === undefined) return reading;
+  const hasChanged = reading.fingerprint !== options.previous?.fingerprint;
+  return withBaseline(reading, poll, { passcode, feed, reconciled, hasChanged });
 }
 
 /** Returns the previous reading's details if the passcode and the events are unchanged. Otherwise reads each slot. */
