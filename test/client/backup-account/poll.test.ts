@@ -1,9 +1,12 @@
 /** Tests that a poll stands in for a reading only while nothing has changed, whatever a minority of the nodes does. */
 import './world.ts';
 import * as fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { type AccountState, generateKey, memoryTexts } from '../../../src/client/index.ts';
 import type { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
+import { MemoryNode } from '../../../src/client/platforms/testing/node.ts';
+import { storesIn } from '../../../src/client/vault/device-state/stores.ts';
+import { saveReconciled } from '../../../src/client/vault/fleet-restore/records.ts';
 import type { PollBaseline } from '../../../src/client/vault/reading/reading.ts';
 import {
   decodeJson,
@@ -257,6 +260,31 @@ test('a baseline ends when the phone has another key to check, or its clock has 
   const poll = { ...(previous.poll as PollBaseline), atMs: previous.readAtMs + DAY_MS };
   const reading = await account.read({ previous: { ...previous, poll }, mayPoll: true });
   expect(reading.poll?.atMs).toBeLessThan(poll.atMs);
+});
+
+test('a phone saves no baseline while the fleet has lost its record', async () => {
+  const { refresh, memory } = await withBaseline();
+  const handle = vi.spyOn(MemoryNode.prototype, 'handle');
+  onTestFinished(() => handle.mockRestore());
+  await refresh();
+  for (const node of handle.mock.contexts as MemoryNode[]) node.records.clear();
+  const { account } = await memory.connect(USER);
+  const previous = await account.read();
+  expect(previous).toMatchObject({ fingerprint: expect.any(String), passcode: { isRecordLost: true } });
+  expect((await account.read({ previous, mayPoll: true })).poll).toBeUndefined();
+});
+
+test('a phone saves no baseline while it has records to send to a restored fleet', async () => {
+  const { memory } = await turnedOn();
+  const storage = memoryTexts();
+  const { account } = await memory.connect(USER, { storage });
+  const previous = await account.read();
+  const pendingStore = storesIn(storage).pendingStore(previous.home.fleet);
+  const conflict = { slot: previous.account, kind: 'passcode', state: 'missing' } as const;
+  await saveReconciled(pendingStore, previous.account, { tokens: [], conflicts: [conflict] });
+  const reading = await account.read({ previous, mayPoll: true });
+  expect(reading.conflicts).toEqual([conflict]);
+  expect(reading.poll).toBeUndefined();
 });
 
 test('one poll is enough after a wrong guess, a rotation or a deletion has been read', async () => {
