@@ -44,3 +44,10 @@ export function addDay(folder: string): void {
   const first = randomInt(CHATS);
   addMessages(folder, DAY.messages, (number) => (first + (CHATS / DAY.chats) * number) % CHATS);
 }
+
+/** Sums the messages up. The bytes of a restored database differ, because a backup zeroes the unused parts of pages. */
+export function summaryOfMessages(folder: string): string {
+  using database = new DatabaseSync(join(folder, 'messages.db'));
+  const sums = 'SELECT count(*), sum(id), sum(chat), sum(length(guid || body)) FROM messages NOT INDEXED';
+  return JSON.stringify([database.prepare(sums).get(), database.prepare('PRAGMA quick_check').all()]);
+}

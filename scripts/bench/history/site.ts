@@ -10,7 +10,7 @@ import { MemoryFleet } from '../../../src/client/platforms/testing/index.ts';
 import { temporaryFolder } from '../cleanup.ts';
 import { logProgress } from '../report.ts';
 import type { Usage } from './app.ts';
-import { generate, type Size } from './messenger-data.ts';
+import { generate, type Size, summaryOfMessages } from './messenger-data.ts';
 
 const run = promisify(execFile);
 export const RESTIC = join(import.meta.dirname, '../../../node_modules/.restic/bin/restic');
@@ -103,10 +103,12 @@ export class Site {
     await run('diff', [
       '-rq',
       '--exclude=.holdfast-backups',
-      '--exclude=messages.db-*',
+      '--exclude=messages.db*',
       this.path('data'),
       this.path(target),
     ]);
+    if (summaryOfMessages(this.path(target)) !== summaryOfMessages(this.path('data')))
+      throw new Error('the restored database differs');
     return used;
   }
 
