@@ -82,7 +82,8 @@ export class Upload {
       const manifest = { ...(await this.#builder.manifest()), emptyFolders: policy?.emptyFolders };
       this.unneeded = this.#unusedSoFar();
       await this.#packer.flush(manifest.chunks);
-      return { manifest, root: await this.#storeParts(manifest), skipped: this.#builder.skipped, vanished };
+      const root = await this.#storeParts(manifest, policy);
+      return { manifest, root, skipped: this.#builder.skipped, vanished };
     } finally {
       await this.#uploader.settle();
     }
@@ -126,10 +127,11 @@ export class Upload {
     return this.#reusable.unfinishedPacks.filter((pack) => !used.has(pack));
   }
 
-  async #storeParts(manifest: Manifest): Promise<Manifest> {
+  async #storeParts(manifest: Manifest, policy: BackupPolicy | undefined): Promise<Manifest> {
     const items = new Map<string, StoredItem>();
     const chunks = new ChunkTable();
     for (const { name, version, data } of partsOf(manifest)) {
+      await policy?.yieldToEventLoop();
       items.set(name, { name, version, inPlace: false, bytes: data.length, firstRow: chunks.length });
       for (let at = 0; at < data.length; at += LARGE_CHUNK_BYTES) {
         const content = data.subarray(at, at + LARGE_CHUNK_BYTES);

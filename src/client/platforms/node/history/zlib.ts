@@ -3,8 +3,11 @@ import { promisify } from 'node:util';
 import * as zlib from 'node:zlib';
 import type { Primitives } from '../../../history/primitives.ts';
 
-/** For less content, the way to a thread and back takes longer than the work. */
-const THREAD_FROM_BYTES = 32 << 10;
+/**
+ * For one chunk of a database, the way to a thread and back takes longer than the work. The parts of a manifest are
+ * larger, so the app runs between them.
+ */
+const SYNCHRONOUS_BYTES_MAX = 8 << 10;
 const LEVEL = 1;
 
 type Options = zlib.ZlibOptions & zlib.ZstdOptions;
@@ -18,7 +21,7 @@ function transformWith(
   return (data, contentBytes, options) => {
     // With an output buffer that is larger than the result, zlib needs only one call.
     const sized = { ...options, chunkSize: contentBytes + zlib.constants.Z_MIN_CHUNK };
-    return contentBytes < THREAD_FROM_BYTES ? now(data, sized) : onThread(data, sized);
+    return contentBytes <= SYNCHRONOUS_BYTES_MAX ? now(data, sized) : onThread(data, sized);
   };
 }
 
