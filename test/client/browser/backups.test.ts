@@ -34,7 +34,7 @@ async function usedDevice(site: Site, design: Design): Promise<Tab> {
   return tab;
 }
 
-describe.each(['opfs', 'opfs-sahpool', 'dexie'] as const)('with %s', (kind) => {
+describe.each(['opfs', 'opfs-sahpool', 'dexie'] as const)('with %s', { tags: 'long' }, (kind) => {
   it('a new device restores, names a deletion, answers an alert, restores over its data, and signs out', async () => {
     const site = await newSite();
     await usedDevice(site, { kind });
@@ -117,7 +117,9 @@ it('a backup moves from a desktop in WAL mode to a browser and back, with one li
   expect(await desktop.devices()).toMatchObject([{ device: 'desktop' }]);
 });
 
-it('a second tab starts during a backup, waits with its own, and follows a restore', async () => {
+it('a second tab starts during a backup, waits with its own, and follows a restore', {
+  tags: 'long',
+}, async () => {
   const site = await newSite();
   const design = { kind: 'opfs' } as const;
   const first = await usedDevice(site, design);
@@ -142,6 +144,7 @@ it('a second tab starts during a backup, waits with its own, and follows a resto
 
 it.each(['opfs-sahpool', 'dexie'] as const)(
   'a browser that has cleared the site is a new device, and its empty %s replaces no backup',
+  { tags: 'long' },
   async (kind) => {
     const site = await newSite();
     const { page } = await usedDevice(site, { kind });
@@ -159,6 +162,7 @@ it.each(['opfs-sahpool', 'dexie'] as const)(
 
 it.each(['opfs-sahpool', 'dexie'] as const)(
   'a full quota is a result that says so, with %s',
+  { tags: 'long' },
   async (kind) => {
     const site = await newSite();
     await usedDevice(site, { kind });
