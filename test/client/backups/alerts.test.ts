@@ -233,7 +233,7 @@ describe('a damaged storage', () => {
   it('is reported if it hides a snapshot', async () => {
     const world = new World();
     const phone = await world.usedPhone();
-    world.bucket.objects.delete(world.bucket.namesIn('snapshots')[0]!);
+    world.bucket.objects.delete(world.bucket.records()[0]!);
     expect((await phone.live(1)).urgentAlerts).toMatchObject([
       { kind: 'damaged-backups', snapshotIds: { length: 1 } },
     ]);

@@ -1,4 +1,5 @@
 /** A storage in memory, with the quota of the app's server, counters, and a hook before each call. */
+import { isStopRecord } from '../../../src/client/history/format/epoch.ts';
 import { type HistoryStorage, memoryStorage } from '../../../src/client/history.ts';
 import { HoldfastError } from '../../../src/client/index.ts';
 
@@ -18,6 +19,11 @@ export class Bucket {
 
   namesIn(folder: string): string[] {
     return [...this.objects.keys()].filter((name) => name.startsWith(`${folder}/`));
+  }
+
+  /** The names of the snapshots' records, without the stop records. */
+  records(): string[] {
+    return this.namesIn('snapshots').filter((name) => !isStopRecord(name.slice('snapshots/'.length)));
   }
 
   /**

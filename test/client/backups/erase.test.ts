@@ -203,7 +203,7 @@ describe('erase', () => {
       losses: ['backed-up-data', 'other-key-backups'],
     });
     expect(await erase(phone)).toMatchObject({ kind: 'done' });
-    expect(world.bucket.namesIn('snapshots')).toHaveLength(1);
+    expect(world.bucket.records()).toHaveLength(1);
   });
 
   it('leaves a restorable backup after a kill at any step, and finishes when it is called again', async () => {

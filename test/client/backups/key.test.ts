@@ -241,8 +241,8 @@ describe('the first backup after a reset', () => {
     phone.remove(vanished, deleted);
     renameSync(join(phone.folder, renamed), join(phone.folder, 'moved.jpg'));
     phone.shoot('same size', 1);
-    const { length } = world.bucket.namesIn('snapshots');
-    world.bucket.failAfter(0, (verb) => verb === 'put' && world.bucket.namesIn('snapshots').length > length);
+    const { length } = world.bucket.records();
+    world.bucket.failAfter(0, (verb) => verb === 'put' && world.bucket.records().length > length);
     expect(await phone.live(1)).toMatchObject({ kind: 'failed' });
     world.bucket.hook = undefined;
     await phone.live(1);
